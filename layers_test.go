@@ -18,12 +18,12 @@ const module = "github.com/tradepost-crm/tradepost/"
 // layers lists the packages bottom up. A package may import only packages on
 // earlier lines; packages that share a line are strangers to each other.
 var layers = [][]string{
-	{"crm", "crm/decimal", "crm/clock", "meter", "contactfile", "leak", "web"},
-	{"access", "insider", "seal", "egress", "crm/query", "crm/catalog", "crm/trade", "crm/match", "syncproto"},
-	{"crm/report", "crm/sales", "crm/rule", "crm/design", "crm/sample", "privacy"},
-	{"store", "auth", "gossip", "audit", "vault"},
-	{"session", "datafile", "keyring"},
-	{"replica", "master", "jobs", "signin"},
+	{"crm", "crm/decimal", "crm/clock", "meter", "monitor", "contactfile", "leak", "checkup", "packaging", "wan", "web"},
+	{"access", "discovery", "tracing", "insider", "seal", "egress", "placement", "crm/query", "crm/catalog", "crm/trade", "crm/match", "syncproto", "autopilot", "upgrade", "support"},
+	{"crm/report", "crm/sales", "crm/rule", "crm/design", "crm/sample", "privacy", "placement/orlib", "probe", "planfile", "mail", "mail/mailtest"},
+	{"store", "auth", "gossip", "audit", "vault", "backup"},
+	{"session", "datafile", "keyring", "rollout"},
+	{"replica", "master", "jobs", "signin", "reportfile"},
 	{"httpapi", "wansim"}, // replica and master can never import wansim
 	{"node"},
 	{"devcluster", "faultnet", "lossyfs"}, // a node can never import what spoils it
