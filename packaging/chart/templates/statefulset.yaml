@@ -1,0 +1,98 @@
+{{- if and .Values.initSite (or .Release.IsUpgrade (ne .Values.role "master")) }}
+{{- fail "initSite is only for installing the first master: a pod that loses its volume would begin a second cluster. Say --set initSite=" }}
+{{- end }}
+{{- $inside := printf "%s-nodes.%s.svc" .Release.Name .Release.Namespace }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "tradepost.labels" . }}
+spec:
+  serviceName: {{ .Release.Name }}-nodes
+  replicas: {{ include "tradepost.pods" . }}
+  podManagementPolicy: Parallel  # after an outage no master is ready before a second one runs
+  minReadySeconds: 30            # to catch up before the next one is restarted
+  selector:
+    matchLabels: {{ include "tradepost.labels" . }}
+  template:
+    metadata:
+      labels: {{ include "tradepost.labels" . }}
+      annotations: {{ merge (dict "checksum/settings" (toJson .Values.settings | sha256sum)) .Values.podAnnotations | toJson }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false  # they would be TRADEPOST_ variables
+      terminationGracePeriodSeconds: 60
+      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch  # else each start opens the keys to the group, and the node refuses them
+        seccompProfile: {type: RuntimeDefault}
+      {{- with .Values.spreadBy }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: {{ . }}
+              labelSelector:
+                matchLabels: {{ include "tradepost.labels" $ }}
+      {{- end }}
+      containers:
+        - name: tradepost
+          image: {{ required "image: name what `make image` has built, as registry.example.com/tradepost:TAG" .Values.image | quote }}
+          args:
+            - serve
+            {{- if .Values.initSite }}
+            - --init-site={{ .Values.initSite }}
+            {{- else }}
+            - --join-file=/etc/tradepost-join/$(POD)
+            - --role={{ .Values.role }}
+            {{- end }}
+            - --advertise-sync=$(POD).{{ .Values.external.domain | default $inside }}:7400
+            - --advertise-raft=$(POD).{{ $inside }}:7401
+            {{- if not (dig "advertise" "http" "" .Values.settings) }}
+            - --advertise-http=$(POD).{{ $inside }}:8400
+            {{- end }}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: TRADEPOST_CONFIG, value: /etc/tradepost/tradepost.yaml}
+            - {name: TRADEPOST_DIR, value: /var/lib/tradepost/node}  # the volume's root is open to the group
+          ports:
+            - {name: http, containerPort: 8400}
+            - {name: sync, containerPort: 7400}
+            - {name: raft, containerPort: 7401}
+          # A new master fetches all records before it opens its ports.
+          startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 720}
+          livenessProbe: {httpGet: {path: /livez, port: http}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
+          resources: {{ toJson .Values.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/tradepost}
+            - {name: tmp, mountPath: /tmp}
+            - {name: settings, mountPath: /etc/tradepost}
+            - {name: join, mountPath: /etc/tradepost-join}
+            {{- if .Values.filesSecret }}
+            - {name: files, mountPath: /etc/tradepost-files}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - {name: settings, configMap: {name: {{ .Release.Name }}}}
+        - {name: join, secret: {secretName: {{ include "tradepost.joinSecret" . }}, optional: true}}
+        {{- with .Values.filesSecret }}
+        - {name: files, secret: {secretName: {{ . }}}}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ .Values.storage.size }}}}
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . }}
+        {{- end }}
