@@ -374,6 +374,18 @@ func TestRoles_AddUp(t *testing.T) {
 	}
 }
 
+func TestSight_ThePlanIsForAdmins(t *testing.T) {
+	o := newOffice(t)
+	for _, who := range []string{"sales", "manager", "auditor"} {
+		o.sight(who+"@example.com", func(_ *store.Tx, s *access.Sight) error {
+			if e := s.Schema().Entity("node"); e.Field("plan") != nil || e.Field("rollout") == nil {
+				t.Errorf("%s sees the plan, or not its progress", who)
+			}
+			return nil
+		})
+	}
+}
+
 // BenchmarkSight_Show is what rights add to a list of 50 contacts, a field of a record at a time.
 func BenchmarkSight_Show(b *testing.B) {
 	o := newOffice(b)

@@ -10,14 +10,11 @@ import (
 // names the person, and one of level team what belongs to the same account.
 const Customer = "customer"
 
-// customerPrefix begins the actor that a customer is; the id of a contact follows.
-const customerPrefix = "customer:"
-
 // CustomerActor returns the actor that the person of a contact is.
-func CustomerActor(contact crm.RecordID) string { return customerPrefix + contact.String() }
+func CustomerActor(contact crm.RecordID) string { return crm.CustomerPrefix + contact.String() }
 
 // IsCustomer reports whether the actor is a customer.
-func IsCustomer(actor string) bool { return strings.HasPrefix(actor, customerPrefix) }
+func IsCustomer(actor string) bool { return strings.HasPrefix(actor, crm.CustomerPrefix) }
 
 // A person is the customer that an actor is.
 type person struct{ contact, account crm.RecordID }
@@ -26,7 +23,7 @@ type person struct{ contact, account crm.RecordID }
 // there any more.
 func (s *Sight) knowCustomer() ([]string, error) {
 	e := s.view.Schema().Entity("contact")
-	id, wrong := crm.ParseRecordID(strings.TrimPrefix(s.actor, customerPrefix))
+	id, wrong := crm.ParseRecordID(strings.TrimPrefix(s.actor, crm.CustomerPrefix))
 	if e == nil || wrong != nil {
 		return nil, nil
 	}

@@ -236,6 +236,9 @@ func checkRights(d *crm.Draft) error {
 		if (e == nil || e.Secret) && (name != crm.EveryEntity || len(fields) > 0) {
 			return d.Refuse(&crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "a right is about an entity that there is, or about * for all others, which then names no fields"})
 		}
+		if attached[name] {
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "who may see or edit a record may do so with its files: give a right for the record's entity"})
+		}
 		if e != nil && (slices.Contains(directory, e.ID) || speakers[name] != nil && len(fields) > 0) {
 			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "everybody needs to see these records as they are, and sees only those that are about what he sees"})
 		}

@@ -81,6 +81,7 @@ type grant struct {
 	reach  [actions]Level
 	closed [actions][]crm.FieldID // to Read, Create and Edit
 	speaks *speaker               // nil: its records speak of no others
+	hangs  bool                   // on rights for the records that its own are attached to
 }
 
 // A part is what one role says of an entity.
@@ -110,6 +111,7 @@ func (p part) shuts(a Action, f *crm.Field) bool {
 
 // roles are what a set of roles may, compiled for one schema.
 type roles struct {
+	names  []string
 	schema *crm.Schema // as they see it
 	grants map[crm.EntityID]*grant
 	open   bool   // nothing is kept from them
@@ -129,7 +131,7 @@ func rolesOf(s *crm.Schema, names []string, to Action) *roles {
 }
 
 func compile(s *crm.Schema, names []string, to Action) *roles {
-	out := &roles{grants: map[crm.EntityID]*grant{}, to: to}
+	out := &roles{names: names, grants: map[crm.EntityID]*grant{}, to: to}
 	rights := make([]map[string]part, len(names)) // by role and entity
 	for i, name := range names {
 		rights[i] = map[string]part{}
@@ -144,6 +146,10 @@ func compile(s *crm.Schema, names []string, to Action) *roles {
 	for _, e := range s.Entities {
 		if e.Secret {
 			out.grants[e.ID] = &grant{}
+			continue
+		}
+		if attached[e.Name] {
+			out.grants[e.ID] = attachments(names, rights, to)
 			continue
 		}
 		var parts []part
@@ -162,6 +168,9 @@ func compile(s *crm.Schema, names []string, to Action) *roles {
 				if e.ID == crm.EntityAttention { // crm lets people only close it
 					p.reach[Edit] = All
 				}
+				if e.ID == crm.EntityNode { // a plan has the rents of all sites
+					p.hidden = []string{"plan"}
+				}
 			}
 			parts = append(parts, p)
 		}
@@ -169,9 +178,10 @@ func compile(s *crm.Schema, names []string, to Action) *roles {
 		g.reach[Read], g.speaks = min(g.reach[Read], g.reach[to]), speakers[e.Name]
 		out.grants[e.ID] = g
 	}
+	nameless := slices.Equal(names, []string{Customer}) // who works here is nothing that customers are told
 	out.schema = s.Only(func(e *crm.Entity, f *crm.Field) bool {
 		g := out.grants[e.ID]
-		return g.reach[Read] != None && (f == nil || !slices.Contains(g.closed[Read], f.ID))
+		return g.reach[Read] != None && (f == nil || !slices.Contains(g.closed[Read], f.ID) && !(nameless && (f.ID == crm.FieldCreatedBy || f.ID == crm.FieldUpdatedBy)))
 	})
 	return out
 }

@@ -65,6 +65,15 @@ func At(v crm.View, actor string, now time.Time) (*Sight, error) {
 // OfWho returns what the actor sees if it is to be what he may also do the action with. In an
 // emergency, which is nil without one, he has its role too.
 func OfWho(v crm.View, actor string, to Action, emergency *crm.Record) (*Sight, error) {
+	s, err := sightOf(v, actor, to, emergency)
+	if s == nil || err != nil || s.open {
+		return nil, err
+	}
+	return s, nil
+}
+
+// sightOf is OfWho for who has all rights, too.
+func sightOf(v crm.View, actor string, to Action, emergency *crm.Record) (*Sight, error) {
 	schema := v.Schema()
 	if len(schema.Rights) == 0 && !IsCustomer(actor) && !IsConnector(actor) || !Asks(actor) {
 		return nil, nil
@@ -78,9 +87,7 @@ func OfWho(v crm.View, actor string, to Action, emergency *crm.Record) (*Sight, 
 		names = slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(names), emergency.Value(crm.EmergencyRole).Str()))))
 		s.since = max(s.since, emergency.Stamp.Rev)
 	}
-	if s.roles = rolesOf(schema, names, to); s.open {
-		return nil, nil
-	}
+	s.roles = rolesOf(schema, names, to)
 	s.since = max(s.since, s.roles.since)
 	return s, nil
 }
@@ -141,7 +148,7 @@ func (s *Sight) Schema() *crm.Schema { return s.schema }
 func (s *Sight) Whole(e crm.EntityID) bool {
 	g := s.grants[e]
 	switch {
-	case g == nil || g.speaks != nil:
+	case g == nil || g.speaks != nil || g.hangs:
 		return false
 	case g.reach[Read] == Territory:
 		return s.Spans != nil && s.Spans()
@@ -205,7 +212,7 @@ func (s *Sight) Follows(r *crm.Record) bool {
 func (s *Sight) Hinges(e, on crm.EntityID) bool {
 	schema := s.view.Schema()
 	of := schema.EntityByID(on)
-	if s.grants[e].speaks != nil || of == nil || on == crm.EntityRight || on == crm.EntitySite || on == crm.EntityTerritory || of.Name == "user" || of.Name == "share" {
+	if s.grants[e].speaks != nil || s.grants[e].hangs || of == nil || on == crm.EntityRight || on == crm.EntitySite || on == crm.EntityTerritory || of.Name == "user" || of.Name == "share" {
 		return true
 	}
 	def := schema.EntityByID(e)
@@ -242,6 +249,9 @@ func (s *Sight) may(a Action, r Row) (bool, error) {
 		return false, nil
 	}
 	l := s.reach(a, r.Entity)
+	if g.hangs && l != None {
+		return s.mayAttached(a, r)
+	}
 	ok, err := s.within(l, r)
 	if ok || err != nil || l == None {
 		return ok, err

@@ -11,7 +11,7 @@ import (
 // see the record. A private one only its owner sees, unless its field shared says otherwise.
 type speaker struct {
 	entity, record, field, by, ops string
-	private                        bool
+	private, part                  bool
 	shared                         string
 }
 
@@ -20,6 +20,10 @@ var speakers = map[string]*speaker{
 	"merge":            {entity: "of", record: "into"},
 	"favourite":        {entity: "entity", record: "record", private: true},
 	"saved_view":       {entity: "entity", private: true, shared: "shared"},
+	"saved_report":     {entity: "entity", private: true, shared: "shared"},
+	"dashboard":        {private: true, shared: "shared"},
+	"dashboard_card":   {private: true, part: true},
+	"report_schedule":  {private: true},
 	"mass_update":      {entity: "entity", private: true},
 	"mass_update_part": {private: true},
 	"share":            {entity: "entity", record: "record"},
@@ -86,8 +90,16 @@ func (s *Sight) unreserved(r Row) (bool, error) {
 	if speaks == nil || !speaks.private {
 		return true, nil
 	}
-	if f := s.view.Schema().EntityByID(r.Entity).Field(speaks.shared); f != nil && r.Value(f.ID).Bool() {
+	e := s.view.Schema().EntityByID(r.Entity)
+	if f := e.Field(speaks.shared); f != nil && r.Value(f.ID).Bool() {
 		return true, nil
+	}
+	if f := e.Field(e.Parent); speaks.part && f != nil {
+		whole, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, r.Value(f.ID).Link())
+		if whole == nil || err != nil {
+			return false, err
+		}
+		return s.unreserved(rowOf(whole))
 	}
 	who, err := s.standingOf(r, 0)
 	return who == self, err

@@ -64,6 +64,8 @@ type Stats struct {
 	Entries, Bytes int64         // that are on the disk
 	Failures       int64         // writes that the disk did not take
 	Late           time.Duration // how long the oldest entry has been waiting for the disk
+	Signed         int64         // size of the log at its last checkpoint
+	SignedAt       time.Time     // of that checkpoint, or of Open if that is later
 	Damaged        int           // logs that were put aside, by this start or one before, and are still there
 }
 
@@ -163,6 +165,7 @@ func (l *Log) resumeCheckpoints() error {
 		return damaged(l.cfg.Dir, fmt.Sprintf("the %d entries in the log are not the %d that the node has signed", l.durable.Size, last.Size))
 	}
 	l.signed, l.notes = last, file{path: path, size: size, named: size > 0}
+	l.stats.Signed, l.stats.SignedAt = last.Size, l.cfg.Now()
 	return nil
 }
 
@@ -337,13 +340,14 @@ func (l *Log) checkpoint(last bool) error {
 		l.notes.rest = append(append(l.notes.rest[:0], text...), '\n')
 		_, err = l.notes.sync()
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if err != nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
 		l.stats.Failures++
 		return fmt.Errorf("sign audit log: %w", err)
 	}
 	l.signed = Checkpoint{Head: l.durable, Time: now}
+	l.stats.Signed, l.stats.SignedAt = l.durable.Size, now
 	return nil
 }
 

@@ -20,7 +20,8 @@ type Query struct {
 	Action   string // or its beginning, up to a dot: "account" is also "account.patch"
 	Entity   string // of records that were seen, or "account" of "account.patch"
 	Record   crm.RecordID
-	Outcome  string // "any" asks for all that were refused
+	Outcome  string            // "any" asks for all that were refused
+	Only     func(*Entry) bool // asks for what the others cannot say; nil: for nothing
 }
 
 func (q *Query) takes(e *Entry) bool {
@@ -28,7 +29,8 @@ func (q *Query) takes(e *Entry) bool {
 		(q.Actor == "" || q.Actor == e.Actor) && (q.Entity == "" || q.Entity == e.Entity || e.Entity == "" && strings.HasPrefix(e.Action, q.Entity+".")) &&
 		(q.Action == "" || q.Action == e.Action || strings.HasPrefix(e.Action, q.Action+".")) &&
 		(q.Record.IsZero() || slices.Contains(e.Records, q.Record)) &&
-		(q.Outcome == "" || q.Outcome == e.Outcome || q.Outcome == "any" && e.Outcome != "")
+		(q.Outcome == "" || q.Outcome == e.Outcome || q.Outcome == "any" && e.Outcome != "") &&
+		(q.Only == nil || q.Only(e))
 }
 
 // Found is an entry with its number, which counts from 0.
@@ -47,6 +49,12 @@ func Read(dir string, q Query) iter.Seq2[*Found, error] {
 			yield(nil, err)
 			return
 		}
+		read(dir, firsts, q)(yield)
+	}
+}
+
+func read(dir string, firsts []int64, q Query) iter.Seq2[*Found, error] {
+	return func(yield func(*Found, error) bool) {
 		var f Found
 		for s, err := range batches(dir, firsts) {
 			if err != nil {
@@ -65,6 +73,40 @@ func Read(dir string, q Query) iter.Seq2[*Found, error] {
 			}
 		}
 	}
+}
+
+// Last returns the newest n entries of the log that q asks for, the newest first, and of those only
+// the ones with a number below before, unless that is 0. It reads no segment that it does not need.
+func (l *Log) Last(q Query, before int64, n int) (out []Found, err error) {
+	firsts, err := segmentsOf(l.cfg.Dir)
+	from := q.From
+	q.From = time.Time{} // an entry before it ends the search
+	for i := len(firsts) - 1; i >= 0 && len(out) < n && err == nil; i-- {
+		if before > 0 && firsts[i] >= before {
+			continue
+		}
+		var part []Found
+		older := false
+		for f, wrong := range read(l.cfg.Dir, firsts[i:i+1], q) {
+			if err = wrong; err != nil || before > 0 && f.Number >= before {
+				break
+			}
+			if f.Time.Before(from) {
+				older = true
+				continue
+			}
+			if len(part) >= 2*n {
+				part = slices.Delete(part, 0, n)
+			}
+			part = append(part, *f)
+			part[len(part)-1].Records = slices.Clone(f.Records)
+		}
+		slices.Reverse(part)
+		if out = append(out, part[:min(len(part), n-len(out))]...); older {
+			break
+		}
+	}
+	return out, err
 }
 
 // batches yields the segments of a log from the one with the number first on, at each of

@@ -56,7 +56,7 @@ const leaseVersion = 1
 
 // SignLease returns the lease as text, signed by n.
 func (n *Node) SignLease(l Lease) (string, error) {
-	line, err := json.Marshal(leaseText{leaseVersion, n.Identity.Cluster, l.Number, l.From.UTC().Truncate(time.Second), l.Hours, n.shown().Raw})
+	line, err := json.Marshal(leaseText{leaseVersion, n.Identity.Cluster, l.Number, l.From.UTC().Truncate(time.Second), l.Hours, n.Shown().Raw})
 	if err != nil {
 		return "", err
 	}

@@ -63,7 +63,7 @@ func WriteNode(dir string, n *Node) error {
 	if err := replaceFile(filepath.Join(dir, nodeKeyFile), data, secretMode); err != nil {
 		return err
 	}
-	return replaceFile(filepath.Join(dir, nodeCertFile), certPEM(n.shown()), publicMode)
+	return replaceFile(filepath.Join(dir, nodeCertFile), certPEM(n.Shown()), publicMode)
 }
 
 // LoadNode reads the node that WriteNode wrote to dir and checks it against ca at
@@ -103,7 +103,7 @@ func nodeFileError(path string, err error) error {
 	case CodeOf(err) == CodeFileExposed:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return refuseFor(CodeCertMissing, err, "%s is missing: join the cluster with a join string, or put back the saved copy of the file; a backup of the data holds no keys", path)
+		return refuseFor(CodeCertMissing, err, "%s is missing: join the cluster with a join string, or put back the saved copy of the file; a snapshot holds no keys", path)
 	}
 	return refuseFor(CodeCertInvalid, err, "%s is not usable: put back the saved copy, or join the node again with a new join string", path)
 }
@@ -142,7 +142,7 @@ func checkCluster(id Identity, ca *x509.Certificate) error {
 // tlsCertificate is n's certificate followed by the CA's. TLS peers have the CA
 // already; a node that is joining knows only its pin and learns it from here.
 func (n *Node) tlsCertificate(ca *x509.Certificate) *tls.Certificate {
-	cert := n.shown()
+	cert := n.Shown()
 	return &tls.Certificate{
 		Certificate: [][]byte{cert.Raw, ca.Raw},
 		PrivateKey:  n.Key,

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// shown returns the certificate that n shows: that of the last Renew, or Cert.
-func (n *Node) shown() *x509.Certificate {
+// Shown returns the certificate that n shows: that of the last Renew, or Cert.
+func (n *Node) Shown() *x509.Certificate {
 	if c := n.renewed.Load(); c != nil {
 		return c
 	}
@@ -14,11 +14,11 @@ func (n *Node) shown() *x509.Certificate {
 }
 
 // Ends returns when n's certificate does.
-func (n *Node) Ends() time.Time { return n.shown().NotAfter }
+func (n *Node) Ends() time.Time { return n.Shown().NotAfter }
 
 // Due reports whether n's certificate is to be renewed: two thirds of its time have passed.
 func (n *Node) Due(now time.Time) bool {
-	c := n.shown()
+	c := n.Shown()
 	return now.Sub(c.NotBefore) > c.NotAfter.Sub(c.NotBefore)*2/3
 }
 

@@ -15,6 +15,9 @@ const (
 	ALPNJoin = "tradepost-join/1" // a node without a certificate asks for one
 	ALPNLink = "tradepost-link/1" // a relay asks on behalf of those it serves
 	ALPNKeys = "tradepost-keys/1" // a node asks for the keys of sealed fields
+
+	ALPNFleet = "tradepost-fleet/1" // nodes tell each other how they are
+	ALPNProbe = "tradepost-probe/1" // nodes measure the line between them, and pass measurements on
 )
 
 // ServerTLS returns the configuration of a listener for nodes of n's cluster. Both

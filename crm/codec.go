@@ -176,9 +176,9 @@ func (d *decoder) value() Value {
 		v.set = d.strings()
 	case Link:
 		v.str = d.take(16)
-	case Sealed:
+	case Sealed, File:
 		if v.str = d.take(d.count(1)); v.str == "" {
-			d.fail("nothing is sealed")
+			d.fail("no bytes of kind %s", v.kind)
 		}
 	case Text, Choice, Email, Phone, URL, Address:
 		if v.str = d.string(); v.str == "" {

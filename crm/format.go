@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -32,6 +33,8 @@ func (v Value) String() string {
 		return v.Address().line()
 	case Sealed:
 		return "sealed"
+	case File:
+		return base64.StdEncoding.EncodeToString([]byte(v.str))
 	}
 	return v.str
 }

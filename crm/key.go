@@ -28,7 +28,7 @@ func AppendKey(dst []byte, v Value) []byte {
 		return appendDecimalKey(dst, v)
 	case Link:
 		return append(dst, v.str...)
-	case Sealed: // in no index
+	case Sealed, File: // in no index
 		return dst
 	case Choices:
 		return appendTextKey(dst, v.set[0])

@@ -181,14 +181,14 @@ func SchemaOf(entities, fields []*Record, others ...*Record) (*Schema, error) {
 	return s, err
 }
 
-// LevelSealed is the level of decision logic from which on all masters know sealed fields.
+// LevelSealed is the level of decision logic from which on all masters know sealed fields, and those of files.
 const LevelSealed = 4
 
-// Defines reports whether the op makes a field of the kind.
-func (op *Op) Defines(k Kind) bool {
+// DefinesOpaque reports whether the op makes a field of a kind that programs below LevelSealed cannot read.
+func (op *Op) DefinesOpaque() bool {
 	return op.Entity == EntityField && slices.ContainsFunc(op.Cells, func(c Input) bool {
 		var f Field
-		return c.Field == MetaDefinition && json.Unmarshal([]byte(c.Value.Str()), &f) == nil && f.KindName == k.String()
+		return c.Field == MetaDefinition && json.Unmarshal([]byte(c.Value.Str()), &f) == nil && (f.KindName == Sealed.String() || f.KindName == File.String())
 	})
 }
 

@@ -6,9 +6,6 @@ import (
 	"fmt"
 )
 
-// ProtocolVersion is the version of the wire. Its history: 1, the first.
-const ProtocolVersion = 1
-
 // The versions of the mutation encoding, each named after the version of the
 // wire that brought it. A node writes 2 only once its masters speak it.
 const (

@@ -2,6 +2,7 @@ package crm
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -117,6 +118,12 @@ func (f *Field) parseText(s string) (Value, error) {
 		return LinkValue(id), nil
 	case Address:
 		return AddressValue(PostalAddress{Street: s}), nil
+	case File:
+		b, err := base64.StdEncoding.DecodeString(s)
+		if err != nil {
+			return Value{}, f.invalid("bytes of a file are written in base64: %v", err)
+		}
+		return FileValue(b), nil
 	case URL:
 		if !strings.Contains(s, "://") {
 			s = "https://" + s
@@ -337,7 +344,7 @@ func (f *Field) Check(v Value) error {
 }
 
 func (f *Field) checkText(v Value) error {
-	if v.kind == Link || v.kind == Decimal || v.kind == Sealed {
+	if v.kind == Link || v.kind == Decimal || v.kind.Opaque() {
 		return nil
 	}
 	for _, s := range append([]string{strings.ReplaceAll(v.str, addressSep, "")}, v.set...) {

@@ -40,11 +40,11 @@ func (d *decider) permitted(e *Entity, op *Op) error {
 // it is reached, and a master may be kept from voting.
 const levelRelays = 3
 
-// announces reports whether the op sets nothing but addresses, the head of its log and the
-// version that it speaks, in the record of the author's node.
+// announces reports whether the op sets nothing but addresses, the head of its log, the
+// version that it speaks and its answer to a drain or a restart, in the record of the author's node.
 func (d *decider) announces(op *Op) (bool, error) {
 	other := func(c Input) bool {
-		later := c.Field == NodeWitness || c.Field == NodeProtocol
+		later := c.Field == NodeWitness || c.Field == NodeProtocol || acknowledges(c.Field)
 		return c.Field != NodeSync && c.Field != NodeHTTP && (!later || d.env.Level < levelWitness)
 	}
 	if op.Kind != OpPatch || slices.ContainsFunc(op.Cells, other) {

@@ -55,7 +55,7 @@ func (s *Schema) Only(keep func(*Entity, *Field) bool) *Schema {
 			continue
 		}
 		part := e.only(func(f *Field) bool {
-			return f.ID < FirstField || keep(e, f) && (f.Target == "" || out.byName[f.Target] != nil)
+			return keep(e, f) && (f.Target == "" || out.byName[f.Target] != nil)
 		})
 		out.Entities, out.byName[e.Name], out.byID[e.ID] = append(out.Entities, part), part, part
 	}

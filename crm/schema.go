@@ -42,22 +42,23 @@ const (
 // An Entity is a kind of record: metadata, itself stored as a record of the
 // entity "entity" and its fields as records of "field".
 type Entity struct {
-	ID      EntityID     `json:"-"`
-	Name    string       `json:"-"`                 // lower_snake, as in URLs
-	Label   string       `json:"label"`             // for people
-	Plural  string       `json:"plural"`            // for people
-	Home    Home         `json:"home"`              //
-	Parent  string       `json:"parent,omitempty"`  // the Link field that leads towards the root account
-	Owned   bool         `json:"owned,omitempty"`   // deleted and restored with its parent
-	Delete  DeletePolicy `json:"delete,omitempty"`  // "" is DeleteReview
-	Title   []string     `json:"title"`             // fields that name a record to a person
-	Indexes []Index      `json:"indexes,omitempty"` // beside those of Unique, Indexed and Link fields
-	System  bool         `json:"system,omitempty"`  // written by nodes, not by people
-	Retired bool         `json:"retired,omitempty"` // no new records; those there are keep
-	Layout  *Layout      `json:"layout,omitempty"`  // nil: as LayoutOf makes it
-	Fields  []*Field     `json:"-"`                 // by ID
-	Secret  bool         `json:"-"`                 // nobody is shown its records, nor that there are any
-	Level   uint16       `json:"-"`                 // of decision logic from which on a system entity can be written
+	ID           EntityID     `json:"-"`
+	Name         string       `json:"-"`                      // lower_snake, as in URLs
+	Label        string       `json:"label"`                  // for people
+	Plural       string       `json:"plural"`                 // for people
+	Home         Home         `json:"home"`                   //
+	Parent       string       `json:"parent,omitempty"`       // the Link field that leads towards the root account
+	Owned        bool         `json:"owned,omitempty"`        // deleted and restored with its parent
+	Delete       DeletePolicy `json:"delete,omitempty"`       // "" is DeleteReview
+	Title        []string     `json:"title"`                  // fields that name a record to a person
+	Indexes      []Index      `json:"indexes,omitempty"`      // beside those of Unique, Indexed and Link fields
+	System       bool         `json:"system,omitempty"`       // written by nodes, not by people
+	Retired      bool         `json:"retired,omitempty"`      // no new records; those there are keep
+	Layout       *Layout      `json:"layout,omitempty"`       // nil: as LayoutOf makes it
+	Translations Translations `json:"translations,omitempty"` // what its labels and those of its fields are in other languages
+	Fields       []*Field     `json:"-"`                      // by ID
+	Secret       bool         `json:"-"`                      // nobody is shown its records, nor that there are any
+	Level        uint16       `json:"-"`                      // of decision logic from which on a system entity can be written
 
 	byName map[string]*Field
 	byID   map[FieldID]*Field
@@ -103,7 +104,14 @@ type Field struct {
 type Option struct {
 	Value string `json:"value"`
 	Label string `json:"label,omitempty"`
+	Color string `json:"color,omitempty"` // one of Colors; "" is gray
 }
+
+// Colors are those that an Option can have: the names of a palette that is legible on light and dark.
+var Colors = []string{"red", "pink", "grape", "violet", "indigo", "blue", "cyan", "teal", "green", "lime", "yellow", "orange"}
+
+// Translations are labels in other languages: by language, as "fr", and then by the label as the definition has it.
+type Translations map[string]map[string]string
 
 // System fields of every record. CreatedAt and CreatedBy are ordinary cells set
 // at creation; UpdatedAt, UpdatedBy and IDField are read from the record itself.
@@ -164,8 +172,8 @@ func (e *Entity) Finish() error {
 		if e.byName[f.Name] != nil || e.byID[f.ID] != nil {
 			return fmt.Errorf("entity %s: field %s (%d) is defined twice", e.Name, f.Name, f.ID)
 		}
-		if f.Kind == Sealed && (f.Unique || f.Search || f.Default != "") {
-			return fmt.Errorf("entity %s: field %s is sealed, so it cannot be unique, searched or have a default", e.Name, f.Name)
+		if f.Kind.Opaque() && (f.Unique || f.Search || f.Default != "") {
+			return fmt.Errorf("entity %s: field %s is of kind %s, so it cannot be unique, searched or have a default", e.Name, f.Name, f.Kind)
 		}
 		e.byName[f.Name], e.byID[f.ID] = f, f
 	}
@@ -197,14 +205,14 @@ func (e *Entity) finishIndexes() error {
 			return fmt.Errorf("entity %s: index %d: want an id of 1..%d and fields", e.Name, x.ID, firstAutoIndex-1)
 		}
 		for _, name := range x.Fields {
-			if f := e.byName[name]; f == nil || f.Kind == Choices || f.Kind == Address || f.Kind == Sealed || f.ID == FieldIDField {
+			if f := e.byName[name]; f == nil || f.Kind == Choices || f.Kind == Address || f.Kind.Opaque() || f.ID == FieldIDField {
 				return fmt.Errorf("entity %s: index %d: field %q cannot be indexed with others", e.Name, x.ID, name)
 			}
 		}
 	}
 	e.Indexes = slices.Clone(declared)
 	for _, f := range e.Fields {
-		if (f.Unique || f.Indexed || f.Kind == Link) && f.Kind != Address && f.Kind != Sealed {
+		if (f.Unique || f.Indexed || f.Kind == Link) && f.Kind != Address && !f.Kind.Opaque() {
 			e.Indexes = append(e.Indexes, Index{ID: firstAutoIndex + uint16(f.ID), Fields: []string{f.Name}})
 		}
 	}

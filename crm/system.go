@@ -171,7 +171,7 @@ func systemEntities() []*Entity {
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Home territory", Text),
 			field(SiteCountry, "country", "Country", Text),
 			field(SiteLeaseHours, "lease_hours", "Lease, in hours", Integer).with(func(f *Field) { f.Level = LevelLease })}},
-		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: []*Field{
+		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: append([]*Field{
 			field(NodeNumber, "number", "Number", Integer).with(numbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			field(NodeSync, "sync_address", "Sync address", Text), field(NodeHTTP, "http_address", "HTTP address", Text),
@@ -180,7 +180,7 @@ func systemEntities() []*Entity {
 			field(NodeSuffrage, "suffrage", "Suffrage", Choice).with(options("voter", "nonvoter")).with(func(f *Field) { f.Level = levelRelays }),
 			field(NodeWitness, "witness", "Witness", Text).with(func(f *Field) { f.Level = levelWitness }),
 			field(NodeLease, "lease", "Lease", Text).with(func(f *Field) { f.Level = LevelLease }),
-			field(NodeProtocol, "protocol", "Protocol", Integer).with(func(f *Field) { f.Level = levelWitness })}},
+			field(NodeProtocol, "protocol", "Protocol", Integer).with(func(f *Field) { f.Level = levelWitness })}, append(serviceFields(), rolloutFields()...)...)},
 		attentionEntity(),
 		{ID: EntityPurge, Name: "purge", Label: "Purge", Plural: "Purges", Home: HomeHeadOffice, System: true, Title: []string{"territory"}, Fields: []*Field{
 			field(PurgeSite, "site", "Site", Text).with(required).with(indexed), field(PurgeNode, "node", "Node", Integer).with(required),

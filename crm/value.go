@@ -9,7 +9,6 @@ import (
 )
 
 // Kind says what a value is. Numbers are stored and sent: never renumber.
-// 15 (file) is reserved.
 type Kind uint8
 
 // The closed set of kinds.
@@ -29,9 +28,10 @@ const (
 	URL     Kind = 12 // http or https
 	Address Kind = 13 // street, city, state, postal code, country
 	Sealed  Kind = 14 // a text that package seal has encrypted
+	File    Kind = 15 // bytes of a file, of any content
 )
 
-var kindNames = [...]string{"null", "text", "integer", "decimal", "bool", "date", "instant", "choice", "choices", "link", "email", "phone", "url", "address", "sealed"}
+var kindNames = [...]string{"null", "text", "integer", "decimal", "bool", "date", "instant", "choice", "choices", "link", "email", "phone", "url", "address", "sealed", "file"}
 
 // String returns the kind's name as the schema and the API spell it.
 func (k Kind) String() string {
@@ -40,6 +40,9 @@ func (k Kind) String() string {
 	}
 	return "kind(?)"
 }
+
+// Opaque reports whether values of the kind are bytes that nobody sorts, searches or adds up.
+func (k Kind) Opaque() bool { return k == Sealed || k == File }
 
 // ParseKind returns the kind that String names.
 func ParseKind(name string) (Kind, bool) {
@@ -94,6 +97,9 @@ func LinkValue(id RecordID) Value {
 
 // SealedValue returns what package seal has made of a text.
 func SealedValue(encrypted []byte) Value { return stringValue(Sealed, string(encrypted)) }
+
+// FileValue returns bytes of a file.
+func FileValue(b []byte) Value { return stringValue(File, string(b)) }
 
 // BoolValue returns a Bool.
 func BoolValue(b bool) Value {
@@ -160,6 +166,14 @@ func (v Value) Sealed() []byte {
 		return nil
 	}
 	return []byte(v.str)
+}
+
+// File returns the bytes of a file, else "".
+func (v Value) File() string {
+	if v.kind != File {
+		return ""
+	}
+	return v.str
 }
 
 // Int returns an Integer's number, a Date's days, an Instant's milliseconds, a
@@ -265,7 +279,7 @@ func Compare(v, w Value) int {
 		return cmp.Or(cmp.Compare(v.str, w.str), compareDecimal(v, w))
 	case Choices:
 		return slices.Compare(v.set, w.set)
-	case Link, Sealed:
+	case Link, Sealed, File:
 		return cmp.Compare(v.str, w.str)
 	}
 	return cmp.Or(cmp.Compare(FoldText(v.str), FoldText(w.str)), cmp.Compare(v.str, w.str))

@@ -35,9 +35,19 @@ const (
 // few redirects, never from TLS to a call without, and uses no proxy: that would resolve the names itself.
 // Reading more than 1 MiB of an answer is an error.
 func Client(allowed []netip.Prefix) *http.Client {
-	d := net.Dialer{Timeout: timeout, Control: guard(allowed)}
-	return &http.Client{Timeout: timeout, CheckRedirect: follow, Transport: bounded{&http.Transport{
-		DialContext: d.DialContext, TLSHandshakeTimeout: timeout, MaxResponseHeaderBytes: maxHeader, ForceAttemptHTTP2: true, MaxIdleConns: 10, IdleConnTimeout: time.Minute}}}
+	return &http.Client{Timeout: timeout, CheckRedirect: follow, Transport: bounded{Transport(allowed)}}
+}
+
+// Transport returns what calls the same addresses for bodies of any length. The caller's context must
+// bound the time.
+func Transport(allowed []netip.Prefix) http.RoundTripper {
+	return &http.Transport{DialContext: Dialer(allowed).DialContext, TLSHandshakeTimeout: timeout, ResponseHeaderTimeout: time.Minute,
+		MaxResponseHeaderBytes: maxHeader, ForceAttemptHTTP2: true, MaxIdleConns: 10, IdleConnTimeout: time.Minute}
+}
+
+// Dialer returns what connects to the same addresses for another protocol than HTTP.
+func Dialer(allowed []netip.Prefix) *net.Dialer {
+	return &net.Dialer{Timeout: timeout, Control: guard(allowed)}
 }
 
 // guard returns what judges each address just before it is called. What a name leads to may change

@@ -270,3 +270,18 @@ func (t *tally) join(old *tally) {
 	}
 	t.told = max(t.told, old.told)
 }
+
+// Seen returns, by actor, the beginning of the last hour in which somebody has seen something, of the last 28 days.
+func (w *Watch) Seen() map[string]time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	out := map[string]time.Time{}
+	for name, a := range w.actors {
+		hour := a.hour
+		if a.shown.n == 0 && len(a.past) > 0 {
+			hour = a.past[len(a.past)-1].hour
+		}
+		out[name] = time.Unix(hour*3600, 0).UTC()
+	}
+	return out
+}

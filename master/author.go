@@ -138,7 +138,7 @@ func (m *Master) knownTo(tx *store.Tx, level uint16, ops []crm.Op) error {
 		if needs(tx.Schema(), &op) > level {
 			return &crm.Error{Code: crm.CodeUnavailable, Message: "not every master knows it yet: upgrade all of them"}
 		}
-		if !op.Defines(crm.Sealed) || m.unfounded.Load() {
+		if !op.DefinesOpaque() || m.unfounded.Load() {
 			continue
 		}
 		known, slowest, err := m.shared(tx)
@@ -157,7 +157,7 @@ func needs(s *crm.Schema, op *crm.Op) (level uint16) {
 	if e := s.EntityByID(op.Entity); e != nil {
 		level = e.Level
 	}
-	if op.Defines(crm.Sealed) {
+	if op.DefinesOpaque() {
 		level = max(level, crm.LevelSealed)
 	}
 	return level

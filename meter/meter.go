@@ -51,16 +51,47 @@ func Histograms(name, help string, labels ...string) *prometheus.HistogramVec {
 	return prometheus.NewHistogramVec(histogramOpts(name, help), labels)
 }
 
-// histogramOpts asks for classic buckets, 1 ms to 10 s or 1 to 4,096 for sizes,
-// and for native ones.
-func histogramOpts(name, help string) prometheus.HistogramOpts {
-	o := prometheus.HistogramOpts{Namespace: namespace, Name: name, Help: help,
-		Buckets:                     []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
-		NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 100, NativeHistogramMinResetDuration: time.Hour}
-	if name == "store_write_batch_size" {
-		o.Buckets = prometheus.ExponentialBuckets(1, 2, 13)
+var (
+	// latencies are the classic buckets of a histogram that buckets does not name, in seconds.
+	latencies = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
+	// ages are those of what may wait for a line to come back.
+	ages = []float64{.01, .05, .1, .25, .5, 1, 5, 10, 15, 60, 300, 900, 3600, 6 * 3600, 86400}
+
+	// Each classic bucket is a series, so what is measured for each route or peer has few.
+	// Native buckets keep the detail.
+	buckets = map[string][]float64{
+		"http_request_duration_seconds": {.001, .005, .025, .1, .25, 1, 10},
+		"wan_rtt_seconds":               {}, // four for each site: with buckets they were most of a master's scrape
+		"query_duration_seconds":        append([]float64{.00005, .00025}, latencies...),
+		"http_request_size_bytes":       prometheus.ExponentialBuckets(64, 4, 8),
+		"query_rows_scanned":            prometheus.ExponentialBuckets(1, 10, 7),
+		"store_write_batch_size":        prometheus.ExponentialBuckets(1, 2, 13),
+		"async_job_duration_seconds":    {1, 10, 60, 600, 3600},
+		"read_staleness_seconds":        ages,
+		"write_visible_seconds":         ages,
+		"outbox_ship_duration_seconds":  ages,
 	}
-	return o
+)
+
+// histogramOpts asks for classic buckets and for native ones.
+func histogramOpts(name, help string) prometheus.HistogramOpts {
+	classic, ok := buckets[name]
+	if !ok {
+		classic = latencies
+	}
+	return prometheus.HistogramOpts{Namespace: namespace, Name: name, Help: help, Buckets: classic,
+		NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 160, NativeHistogramMinResetDuration: time.Hour}
+}
+
+// Observe adds a duration to a histogram of seconds; a negative one, of a clock that was set,
+// counts as 0. A trace id that is not empty becomes the exemplar of its bucket.
+func Observe(o prometheus.Observer, d time.Duration, traceID string) {
+	seconds := max(0, d.Seconds())
+	if traceID == "" {
+		o.Observe(seconds)
+		return
+	}
+	o.(prometheus.ExemplarObserver).ObserveWithExemplar(seconds, prometheus.Labels{"trace_id": traceID})
 }
 
 // Flag is 1 for true, 0 for false.

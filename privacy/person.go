@@ -206,7 +206,7 @@ func (p *Person) ownAccounts() error {
 }
 
 // references are fields that name a record by its id, which is text there.
-var references = map[string][]string{"favourite": {"record"}, "share": {"record"}, "distinction": {"record", "other"}}
+var references = map[string][]string{"favourite": {"record"}, "share": {"record"}, "file": {"record"}, "distinction": {"record", "other"}}
 
 // follow takes in what links to an item of the person, and what that has of its own.
 func (p *Person) follow(i Item) error {

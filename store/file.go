@@ -52,6 +52,7 @@ type file struct {
 	stats   Stats      // the commit counters
 
 	changes changeLog
+	readers readers
 }
 
 func openFile(path string, k kind, o Options) (*file, error) {

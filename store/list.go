@@ -26,8 +26,10 @@ type Page struct {
 // sort by the field id ends the order.
 //
 // A filter or order that an index serves costs time in proportion to the page;
-// others read all records that the best index leaves. The error is of code
-// invalid for a cursor that is not of this list.
+// others read all records that the best index leaves. An offset costs about 0.1 µs
+// for each record that it leaves out, and what reading it costs where there is a
+// filter. The error is of code invalid for a cursor that is not of this list, and for
+// an offset above MaxOffset in an order that no index serves.
 func (r *Reader) List(q query.List) (Page, error) {
 	o := orderOf(q)
 	from, err := o.parseCursor(q.Cursor)
@@ -39,6 +41,9 @@ func (r *Reader) List(q query.List) (Page, error) {
 	}
 	l := lister{r: r, q: q, order: o, from: from, want: q.PageSize()}
 	p := l.plan()
+	if !p.ordered && q.Offset > MaxOffset {
+		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "no index has this order, so a list of it goes only so far; filter it, or sort by another field"}
+	}
 	if p.ordered {
 		err = l.walk(p)
 	} else {
@@ -49,6 +54,10 @@ func (r *Reader) List(q query.List) (Page, error) {
 	}
 	return l.page()
 }
+
+// MaxOffset is how many records may be left out of a list that is sorted for each page:
+// all of them are held while it is.
+const MaxOffset = 100_000
 
 // An order is a sort order with its end, the id.
 type order struct {
@@ -144,7 +153,11 @@ type hit struct {
 // walk takes the first matching records of a plan that yields them in order.
 func (l *lister) walk(p plan) error {
 	l.hits = make([]hit, 0, l.want+1)
-	for m := p.merge(l); len(l.hits) <= l.want && m.next(); {
+	m := p.merge(l)
+	if err := l.leaveOut(m); err != nil {
+		return err
+	}
+	for len(l.hits) <= l.want && m.next() {
 		h, ok, err := l.match(m)
 		if err != nil {
 			return err
@@ -153,6 +166,32 @@ func (l *lister) walk(p plan) error {
 			l.hits = append(l.hits, h)
 		}
 	}
+	return nil
+}
+
+// rowsARecord is how many index rows are passed in the time that one record takes.
+const rowsARecord = 20
+
+// leaveOut passes the records before the page. Where all that there are belong to the
+// list, it reads none of them.
+func (l *lister) leaveOut(m *merge) error {
+	all := l.q.Where == nil && l.r.Whole(l.q.Entity.ID)
+	passed := 0
+	for left := l.q.Offset; left > 0 && m.next(); {
+		if all && !(m.over && m.primary) { // a deleted record stands there too
+			left--
+			passed++
+			continue
+		}
+		_, ok, err := l.match(m)
+		if err != nil {
+			return err
+		}
+		if ok {
+			left--
+		}
+	}
+	l.scanned += passed / rowsARecord
 	return nil
 }
 
@@ -169,11 +208,15 @@ func (l *lister) sort(p plan) error {
 		if h.place, err = l.placeOf(&h); err != nil {
 			return err
 		}
+		if l.q.Offset > 0 {
+			h.record = nil // most are left out, and need not be held decoded
+		}
 		if bytes.Compare(h.place, l.from) > 0 {
 			l.keep(h)
 		}
 	}
 	l.cut()
+	l.hits = l.hits[min(l.q.Offset, len(l.hits)):]
 	return nil
 }
 
@@ -191,7 +234,7 @@ func (l *lister) placeOf(h *hit) ([]byte, error) {
 // keep adds a hit and now and then drops those that cannot be on the page, so
 // that memory stays in proportion to the page.
 func (l *lister) keep(h hit) {
-	if l.hits = append(l.hits, h); len(l.hits) > 4*(l.want+1) {
+	if l.hits = append(l.hits, h); len(l.hits) > 4*(l.q.Offset+l.want+1) {
 		l.cut()
 	}
 }
@@ -199,7 +242,7 @@ func (l *lister) keep(h hit) {
 func (l *lister) cut() {
 	slices.SortFunc(l.hits, func(a, b hit) int { return bytes.Compare(a.place, b.place) })
 	l.hits = slices.CompactFunc(l.hits, func(a, b hit) bool { return bytes.Equal(a.place, b.place) })
-	l.hits = slices.Delete(l.hits, min(len(l.hits), l.want+1), len(l.hits))
+	l.hits = slices.Delete(l.hits, min(len(l.hits), l.q.Offset+l.want+1), len(l.hits))
 }
 
 // match returns the record that m has found, and whether it passes the filter.

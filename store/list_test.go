@@ -199,6 +199,15 @@ func (w *listWorld) compareList(t *testing.T, r *Reader, filter, sort string, li
 	if !slices.EqualFunc(got, want, func(a, b *crm.Record) bool { return a.ID == b.ID && a.Stamp == b.Stamp }) {
 		t.Fatalf("%q by %q, limit %d:\n got %s\nwant %s", filter, sort, limit, show(got), show(want))
 	}
+	q.Offset = 1 + limit%7
+	p, err := r.List(q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want = want[min(q.Offset, len(want)):]
+	if want = want[:min(limit, len(want))]; !slices.EqualFunc(p.Records, want, func(a, b *crm.Record) bool { return a.ID == b.ID }) {
+		t.Fatalf("%q by %q, limit %d behind %d:\n got %s\nwant %s", filter, sort, limit, q.Offset, show(p.Records), show(want))
+	}
 }
 
 func show(records []*crm.Record) (s string) {

@@ -35,8 +35,9 @@ const (
 // Search returns the best limit records of the entities, all entities for none,
 // in which every word of the text begins some word of a searchable field. Equal
 // scores are ordered by entity and then by id, newest first. A telephone number
-// is found by its last digits, however either is written. Where nothing is found,
-// one letter in each word may be wrong, missing, too many, or swapped with the next.
+// is found by its last digits, however either is written. Where nothing else is found,
+// one letter in each word may be wrong, missing, too many, or swapped with the next; but
+// another number is somebody else's.
 // Of a text whose rarest word begins more than 8,000 words of the index only the
 // first are considered: the user has to type on.
 func (r *Reader) Search(text string, entities []*crm.Entity, limit int) ([]Hit, error) {
@@ -50,11 +51,12 @@ func (r *Reader) Search(text string, entities []*crm.Entity, limit int) ([]Hit, 
 	}
 	words = words[:min(len(words), maxSearchWords)]
 	ways := [][]term{words}
-	if end := phoneEnd(text); end != "" {
+	end := phoneEnd(text)
+	if end != "" {
 		ways = append(ways, []term{{end}})
 	}
 	found, err := r.find(ways, wanted, limit)
-	if len(found) > 0 || err != nil {
+	if len(found) > 0 || end != "" || err != nil {
 		return found, err
 	}
 	for i, w := range words {

@@ -96,6 +96,7 @@ func TestSearchAsPeopleType(t *testing.T) {
 		"+44 20 7946 0123":   {2},
 		"442079":             {1},
 		"0305550199":         {3},
+		"020 7946 0198":      nil, // somebody else
 		"smiht":              {1},
 		"smth daughters":     {1},
 		"smitth":             {1},

@@ -91,6 +91,9 @@ func (r *Reader) May(a access.Action, rec *crm.Record) (bool, error) {
 	return r.sight.May(a, rec)
 }
 
+// Show returns what the Reader would show of a record that is not in the store, nil for nothing.
+func (r *Reader) Show(rec *crm.Record) (*crm.Record, error) { return r.show(rec, nil) }
+
 // show returns what the Reader shows of a record.
 func (r *Reader) show(rec *crm.Record, err error) (*crm.Record, error) {
 	if r.sight == nil && r.open != nil && rec != nil && r.open.EntityByID(rec.Entity) == nil {

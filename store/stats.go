@@ -15,11 +15,13 @@ type CommitStats struct {
 
 // Stats describes a file.
 type Stats struct {
-	Bytes       int64 // of the file
-	FreePages   int   // reusable now
-	HeldPages   int   // freed, but some open read transaction may see them
-	FreeBytes   int64 // of both: what Compact takes out of the file
-	OpenReads   int   // read transactions
+	Bytes       int64         // of the file
+	FreePages   int           // reusable now
+	HeldPages   int           // freed, but some open read transaction may see them
+	FreeBytes   int64         // of both: what Compact takes out of the file
+	OpenReads   int           // read transactions
+	OldestRead  time.Duration // one of them has been open since a call of Stats so long ago
+	Freelist    int           // bytes that the list of free pages takes
 	Commits     uint64
 	LastCommit  time.Duration
 	MaxCommit   time.Duration
@@ -55,6 +57,7 @@ func (f *file) Stats() Stats {
 	}
 	b := f.bolt.Stats()
 	s.FreePages, s.HeldPages, s.OpenReads = b.FreePageN, b.PendingPageN, b.OpenTxN
+	s.OldestRead, s.Freelist = f.readers.oldest(time.Now()), b.FreelistInuse
 	s.FreeBytes = int64(b.FreePageN+b.PendingPageN) * int64(f.bolt.Info().PageSize)
 	if info, err := os.Stat(f.path); err == nil {
 		s.Bytes = info.Size()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -20,6 +21,8 @@ type transaction struct {
 	used int      // of room
 	done bool
 	key  [keySize]byte // of recordKey
+
+	among *atomic.Int64 // counts a read transaction; see readers
 
 	changed []RecordKey // for the changeLog, with repeats
 	lost    []RecordKey // that could not be read and were replaced or dropped
@@ -43,7 +46,11 @@ func (f *file) begin(writable bool) (*transaction, error) {
 		}
 		return nil, f.failure("begin", err)
 	}
-	return &transaction{f: f, bolt: b, tops: make([]*table, 0, 4)}, nil
+	t := &transaction{f: f, bolt: b, tops: make([]*table, 0, 4)}
+	if !writable {
+		t.among = f.readers.enter()
+	}
+	return t, nil
 }
 
 // beginBolt needs f.swap held, and f.writer if writable.
@@ -56,6 +63,9 @@ func (f *file) beginBolt(writable bool) (*bolt.Tx, error) {
 
 func (t *transaction) end(writable bool) {
 	t.done = true
+	if t.among != nil {
+		t.among.Add(-1)
+	}
 	t.f.swap.RUnlock()
 	if writable {
 		t.f.writer.Unlock()

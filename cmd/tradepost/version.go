@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 type versionText struct {
@@ -31,9 +31,13 @@ func programVersion() string {
 	return "unknown"
 }
 
+func thisVersion() versionText {
+	return versionText{schemaVersion, programVersion(), int(syncproto.MaxVersion), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+}
+
 func (c *cli) versionCommand() *cobra.Command {
 	return &cobra.Command{Use: "version", Short: "Print the version of this program", Args: want(), RunE: func(*cobra.Command, []string) error {
-		v := versionText{schemaVersion, programVersion(), crm.ProtocolVersion, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+		v := thisVersion()
 		return c.print(v, func(w io.Writer) {
 			fmt.Fprintf(w, "tradepost %s (protocol %d, %s, %s)\n", v.Version, v.Protocol, v.Go, v.Platform)
 		})

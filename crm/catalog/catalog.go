@@ -57,6 +57,18 @@ const (
 	Consent       crm.EntityID = 64
 	RetentionRule crm.EntityID = 65
 	Processing    crm.EntityID = 66
+
+	SavedReport    crm.EntityID = 67
+	Dashboard      crm.EntityID = 68
+	DashboardCard  crm.EntityID = 69
+	ReportSchedule crm.EntityID = 70
+
+	File     crm.EntityID = 71
+	FilePart crm.EntityID = 72
+
+	Message crm.EntityID = 73
+
+	Letterhead crm.EntityID = 76
 )
 
 // Entities returns fresh definitions of the stock entities. An entity comes
@@ -66,9 +78,10 @@ func Entities() []*crm.Entity {
 		user(), queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
 		allowance(), creditLimit(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
-		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), activity(), feedback(),
+		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),
 		savedView(), favourite(), massUpdate(), massUpdatePart(), distinction(), share(),
 		exchangeRate(), consent(), retentionRule(), processing(),
+		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
 	}
 }
 
@@ -81,13 +94,16 @@ func Ops() []crm.Op {
 	return ops
 }
 
-// Requests returns one request per stock entity, in the order of Entities.
-// Each fits a Mutation of at most crm.MaxMutation bytes; all of them together
-// do not.
+// Requests returns what defines the stock entities, in the order of Entities. They are as few as fit
+// into Mutations, because every node builds the whole schema anew for each.
 func Requests(actor string) []crm.Request {
-	var out []crm.Request
+	var steps [][]crm.Op
 	for _, e := range Entities() {
-		out = append(out, crm.Request{Actor: actor, Intent: "catalog.install", Ops: crm.MetadataOps(e)})
+		steps = append(steps, crm.MetadataOps(e))
+	}
+	var out []crm.Request
+	for _, ops := range crm.Pack(steps) {
+		out = append(out, crm.Request{Actor: actor, Intent: "catalog.install", Ops: ops})
 	}
 	return out
 }

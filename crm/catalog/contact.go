@@ -36,5 +36,6 @@ func contact() *crm.Entity {
 			text(40, "locale", "Language", limit(35), alias("Preferred language", "Lang")),
 			consents(41),
 			sealed(42, "national_id", "National id", indexed, limit(40), alias("National id number", "Identity number", "Personal number", "Social security number", "SSN")),
+			yesNo(73, "portal", "May use the portal", alias("Portal user", "IsPortalEnabled")),
 		}}
 }

@@ -88,6 +88,11 @@ func sealed(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
 	return field(id, name, label, crm.Sealed, edits)
 }
 
+// content holds bytes of a file.
+func content(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
+	return field(id, name, label, crm.File, edits)
+}
+
 func iban(f *crm.Field) { f.Format = crm.FormatIBAN }
 
 func required(f *crm.Field) { f.Required = true }

@@ -50,6 +50,9 @@ func Missing(s *crm.Schema) []crm.Request {
 	if added["retention_rule"] && added["processing"] {
 		out = append(out, PrivacyRecords("cluster"))
 	}
+	if added["saved_report"] && added["dashboard_card"] {
+		out = append(out, Dashboards("cluster")...)
+	}
 	if len(s.Rights) == 0 {
 		out = append(out, Roles("cluster")...)
 	}

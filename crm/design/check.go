@@ -1,6 +1,7 @@
 package design
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,8 +11,9 @@ import (
 )
 
 var (
-	names  = regexp.MustCompile(`^[a-z][a-z0-9_]{0,62}$`)
-	series = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
+	names     = regexp.MustCompile(`^[a-z][a-z0-9_]{0,62}$`)
+	languages = regexp.MustCompile(`^[a-z]{2}$`)
+	series    = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
 )
 
 // maxLabel bounds what people read, in bytes.
@@ -48,6 +50,8 @@ func checkEntity(old, e *crm.Entity) error {
 	switch {
 	case old == nil && !names.MatchString(e.Name):
 		return wrong("", "a name has small letters, digits and _, and begins with a letter")
+	case old == nil && Taken(e.Name):
+		return wrong("", "the app or the API has a page of that name; choose another, and this one as its label")
 	case e.Label == "" || e.Plural == "" || len(e.Label) > maxLabel || len(e.Plural) > maxLabel:
 		return wrong("", "label and plural are what people read: want 1 to %d bytes each", maxLabel)
 	case !slices.Contains([]crm.Home{crm.HomeRoot, crm.HomeShared, crm.HomeHeadOffice}, e.Home):
@@ -59,7 +63,24 @@ func checkEntity(old, e *crm.Entity) error {
 	case e.Owned && e.Parent == "":
 		return wrong("", "owned: a record is deleted with its parent, and the entity has none; name the link field with parent")
 	}
+	if err := checkTranslations(e.Translations); err != nil {
+		return err
+	}
 	return checkLayout(e)
+}
+
+func checkTranslations(all crm.Translations) error {
+	for _, language := range slices.Sorted(maps.Keys(all)) {
+		if !languages.MatchString(language) {
+			return wrong("", "translations: %.40q is no language; want two letters, such as fr", language)
+		}
+		for label, text := range all[language] {
+			if text == "" || len(text) > maxLabel {
+				return wrong("", "translations: %s: %.60q needs a text of 1 to %d bytes", language, label, maxLabel)
+			}
+		}
+	}
+	return nil
 }
 
 func checkLayout(e *crm.Entity) error {
@@ -180,6 +201,8 @@ func checkOptions(_ *crm.Schema, f *crm.Field) error {
 			return wrong("", "options: %.60q is no value; want 1 to %d bytes without ; and |", o.Value, crm.MaxMember)
 		case slices.ContainsFunc(values, func(v string) bool { return crm.FoldText(v) == crm.FoldText(o.Value) }):
 			return wrong("", "options: %.60q is there twice", o.Value)
+		case o.Color != "" && !slices.Contains(crm.Colors, o.Color):
+			return wrong("", "options: %.40q is no color; there are %s", o.Color, strings.Join(crm.Colors, ", "))
 		}
 		values = append(values, o.Value)
 	}

@@ -2,6 +2,7 @@ package design
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -75,6 +76,7 @@ func (p *planner) demandEntity(was, now *crm.Entity) {
 func changeOf(entity, field string, was, now Members) Change {
 	c := Change{Entity: entity, Field: field, Action: "change"}
 	diff := differ(was, now)
+	c.Lists = string(diff["kind"]) == `"link"` || slices.ContainsFunc([]string{"unique", "indexed", "search"}, func(name string) bool { return string(diff[name]) == "true" })
 	switch {
 	case len(was) == 0:
 		c.Action = "add"
@@ -104,6 +106,7 @@ func words(name string, raw json.RawMessage) string {
 	var list []string
 	var options []crm.Option
 	var moves [][2]string
+	var other crm.Translations
 	switch {
 	case string(raw) == "null":
 		return "none"
@@ -119,6 +122,8 @@ func words(name string, raw json.RawMessage) string {
 			list = append(list, m[0]+":"+m[1])
 		}
 		return strings.Join(list, " ")
+	case name == "translations" && json.Unmarshal(raw, &other) == nil:
+		return strings.Join(slices.Sorted(maps.Keys(other)), " ")
 	case json.Unmarshal(raw, &list) == nil:
 		return strings.Join(list, " ")
 	}

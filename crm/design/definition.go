@@ -69,9 +69,10 @@ func decode(m Members, into any) error {
 var forms = map[string]string{
 	"label": "a text", "plural": "a text", "home": "root, shared or headoffice", "parent": "the name of a link field", "owned": "true or false",
 	"delete": "review, edit-wins or delete-wins", "title": "a list of fields", "retired": "true or false",
-	"layout": `{"list": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
-	"kind":   "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "indexed": "true or false",
-	"search": "true or false", "default": "a text", "options": `a list such as ["new", {"value": "won", "label": "Closed won"}]`,
+	"translations": `{"fr": {"Site visit": "Visite"}}`,
+	"layout":       `{"list": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
+	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "indexed": "true or false",
+	"search": "true or false", "default": "a text", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
 	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a text such as MAC", "scale": "a number of digits", "money": "true or false",
 	"max": "a number of bytes", "policy": "latest, set, counter, transition or review", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of texts", "format": "iban",
 }

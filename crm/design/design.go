@@ -23,7 +23,7 @@ type Design struct {
 // An Entity is what one entity is to be. In JSON it is one flat object.
 type Entity struct {
 	Name   string
-	Want   Members // label, plural, home, parent, owned, delete, title, layout, retired: see crm.Entity
+	Want   Members // label, plural, home, parent, owned, delete, title, layout, translations, retired: see crm.Entity
 	Fields []Field // what is not named stays
 }
 
@@ -48,7 +48,7 @@ func (m Members) Set(name string, v any) {
 
 // What a design may say. Numbers are chosen, and indexes follow from the fields.
 var (
-	entityMembers = []string{"label", "plural", "home", "parent", "owned", "delete", "title", "layout", "retired"}
+	entityMembers = []string{"label", "plural", "home", "parent", "owned", "delete", "title", "layout", "translations", "retired"}
 	fieldMembers  = []string{"label", "kind", "target", "required", "unique", "indexed", "search", "default", "options", "moves", "series",
 		"scale", "money", "max", "policy", "immutable", "read_only", "aliases", "retired"}
 )

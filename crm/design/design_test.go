@@ -153,7 +153,7 @@ func TestSteps(t *testing.T) {
 		t.Errorf("%d steps", len(p.Steps))
 	}
 	for i, step := range p.Steps {
-		if n := sizeOf(step); n > crm.MaxMutation {
+		if n := crm.SizeOf(step...); n > crm.MaxMutation {
 			t.Errorf("step %d takes %d bytes", i, n)
 		}
 	}
@@ -190,6 +190,10 @@ func TestRefusals(t *testing.T) {
 		{`{"name":"machine","fields":[{"name":"x","series":"m-1"}]}`, "machine.x", "capital letters"},
 		{`{"name":"machine","fields":[{"name":"serial","retired":true}]}`, "machine.serial", "in the title"},
 		{`{"name":"machine","fields":[{"name":"account","retired":true}]}`, "machine.account", "the parent"},
+		{`{"name":"machine","translations":{"french":{"Machine":"Machine"}}}`, "machine", "no language"},
+		{`{"name":"machine","translations":{"fr":{"Machine":""}}}`, "machine", "needs a text"},
+		{`{"name":"machine","fields":[{"name":"x","options":[{"value":"a","color":"mauve"}]}]}`, "machine.x", "no color"},
+		{`{"name":"fleet"}`, "fleet", "a page of that name"},
 		{`{"name":"machine","retired":true}`, "machine", "visit.machine links to it"},
 		{`{"name":"machine","title":["nothing"]}`, "", `title field "nothing"`},
 		{`{"name":"machine","layout":{"list":["seriel"]}}`, "machine", `did you mean "serial"`},
@@ -218,6 +222,7 @@ func TestChange(t *testing.T) {
 	s = after(t, s, p)
 	for _, tt := range []struct{ design, action, what, demand string }{
 		{`{"name":"machine","label":"Device"}`, "change", "label: Machine → Device", ""},
+		{`{"name":"machine","translations":{"sk":{"Device":"Zariadenie"},"fr":{"Device":"Appareil"}}}`, "change", "translations: fr sk", ""},
 		{`{"name":"machine","parent":null}`, "change", "parent: account → none", "settled before"},
 		{`{"name":"machine","fields":[{"name":"size","retired":true}]}`, "retire", "", ""},
 		{`{"name":"machine","fields":[{"name":"size","retired":false}]}`, "restore", "", ""},

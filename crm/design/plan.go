@@ -21,6 +21,9 @@ type Change struct {
 	Field  string   `json:"field,omitempty"` // empty: the entity itself
 	Action string   `json:"action"`          // add, change, retire or restore
 	What   []string `json:"what,omitempty"`  // "label: Machine → Device"
+	Lists  bool     `json:"-"`               // each node lists the records that are there, if there are any
+
+	Records int `json:"records,omitempty"` // that each node lists anew for it; for who has records to fill in
 }
 
 // A Demand is what must hold of the records for the plan to be good.

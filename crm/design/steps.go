@@ -6,10 +6,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// stepRoom is how many bytes of ops a step holds, unless one entity has more. It leaves
-// a Mutation room for the rest of it.
-const stepRoom = crm.MaxMutation * 3 / 4
-
 // steps orders the ops so that each prefix of the steps leaves a schema: an entity comes
 // after those that it links to, or together with those that link back.
 func steps(was *crm.Schema, added []*crm.Entity, changed []crm.Op) (out [][]crm.Op) {
@@ -33,20 +29,5 @@ func steps(was *crm.Schema, added []*crm.Entity, changed []crm.Op) (out [][]crm.
 	for _, op := range changed {
 		out = append(out, []crm.Op{op})
 	}
-	return pack(out)
+	return crm.Pack(out)
 }
-
-// pack puts steps together while they fit.
-func pack(steps [][]crm.Op) (out [][]crm.Op) {
-	room := 0
-	for _, step := range steps {
-		size := sizeOf(step)
-		if room -= size; room < 0 || len(out[len(out)-1])+len(step) > crm.MaxOps {
-			out, room = append(out, nil), stepRoom-size
-		}
-		out[len(out)-1] = append(out[len(out)-1], step...)
-	}
-	return out
-}
-
-func sizeOf(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }

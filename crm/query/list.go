@@ -22,6 +22,7 @@ type List struct {
 	Sort   []Key // empty: by id
 	Limit  int   // records a page; see PageSize
 	Cursor string
+	Offset int // records left out before the first of the page
 }
 
 // PageSize returns Limit, DefaultLimit where it is 0 or less, and MaxLimit
@@ -49,7 +50,7 @@ func ParseSort(e *crm.Entity, text string) ([]Key, error) {
 		switch {
 		case m != nil:
 			return nil, m.at("parse sort", text, at)
-		case f.Kind == crm.Choices || f.Kind == crm.Address || f.Kind == crm.Sealed:
+		case f.Kind == crm.Choices || f.Kind == crm.Address || f.Kind.Opaque():
 			return nil, ErrorAt("parse sort", text, at, "a field of kind "+f.Kind.String()+" has no order; sort by another")
 		case slices.ContainsFunc(keys, func(k Key) bool { return k.Field == f }):
 			return nil, ErrorAt("parse sort", text, at, quote(bare)+" is named twice")

@@ -38,6 +38,9 @@ func PathAt(schema *crm.Schema, e *crm.Entity, path, op, text string, at int) (*
 	if m == nil && p.Kind() == crm.Sealed {
 		m = &mistake{code: crm.CodeInvalid, text: p.String() + " is sealed: neither reports nor rules read it", part: len(names) - 1}
 	}
+	if m == nil && p.Kind() == crm.File {
+		m = &mistake{code: crm.CodeInvalid, text: p.String() + " is a part of a file: neither reports nor rules read it", part: len(names) - 1}
+	}
 	if m != nil {
 		lead := strings.Join(names[:m.part], ".")
 		if m.part > 0 {

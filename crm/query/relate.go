@@ -43,7 +43,7 @@ func (p *parser) member(left operand, at int, right operand) (*Node, error) {
 }
 
 func (p *parser) oneOf(path *Path, at int, list []RawLiteral) (*Node, error) {
-	if path.Kind() == crm.Choices || path.Kind() == crm.Address || path.Kind() == crm.Sealed {
+	if path.Kind() == crm.Choices || path.Kind() == crm.Address || path.Kind().Opaque() {
 		return nil, p.unordered(path, at)
 	}
 	n := &Node{Op: In, Path: path}
@@ -81,7 +81,7 @@ func (p *parser) compare(path *Path, op Op, at int, lit RawLiteral) (*Node, erro
 	}
 	v := crm.Value{}
 	if lit.Kind != NullLiteral {
-		if path.Kind() == crm.Choices || path.Kind() == crm.Address {
+		if path.Kind() == crm.Choices || path.Kind() == crm.Address || path.Kind() == crm.File {
 			return nil, p.unordered(path, at)
 		}
 		var err error
@@ -125,6 +125,9 @@ func (p *parser) unordered(path *Path, at int) error {
 	}
 	if path.Kind() == crm.Sealed {
 		return p.fail(at, "%s is sealed; only one text can be looked for, by ==", path)
+	}
+	if path.Kind() == crm.File {
+		return p.fail(at, "%s is a part of a file, whose content is not searched", path)
 	}
 	return p.fail(at, "%s is an address; name a part, as %s.city", path, path)
 }

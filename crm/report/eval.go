@@ -45,6 +45,9 @@ func (t *table) bind(x *Expr) *term {
 			n.col = n.link.target.column(x.Path.Field, x.Path.Part)
 		}
 		n.scale = int(n.col.scale)
+		if x.Kind == crm.Instant {
+			n.scale = 3 // milliseconds
+		}
 	case x.Op == 0:
 		n.num, n.scale = x.Value.Int(), int(x.Value.Scale())
 		for i := range n.v {

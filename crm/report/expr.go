@@ -264,13 +264,20 @@ func (a *arithmetic) field() (*Expr, error) {
 	return nil, a.fail(start, "%s is no number but of kind %s", p, p.Kind())
 }
 
-// join types the operation: dates do not compute, amounts do not multiply with
-// amounts, and add with amounts only. The number 0 is an amount of any currency.
+// join types the operation: dates only subtract, from dates to days and from instants to
+// seconds; amounts do not multiply with amounts, and add with amounts only. The number 0 is an
+// amount of any currency.
 func (a *arithmetic) join(op byte, at int, l, r *Expr) (*Expr, error) {
 	x := &Expr{Op: op, L: l, R: r, Kind: crm.Decimal, Money: l.Money || r.Money, Digits: max(l.Digits, r.Digits)}
+	if op == '-' && l.Kind == r.Kind && (l.Kind == crm.Date || l.Kind == crm.Instant) {
+		if l.Kind == crm.Date {
+			x.Kind = crm.Integer
+		}
+		return x, nil
+	}
 	for _, y := range []*Expr{l, r} {
 		if y.Kind == crm.Date || y.Kind == crm.Instant {
-			return nil, a.fail(at, "%s is a date; dates are not computed with", y)
+			return nil, a.fail(at, "%s is a date; all that is computed with dates is the time between two, as end - begin", y)
 		}
 	}
 	switch {

@@ -131,7 +131,7 @@ func TestParseErrors(t *testing.T) {
 		{measures: "sum(cost+quantity)", want: `1:9: an amount of money and a plain number`},
 		{measures: "sum(1.0123456789)", want: `"1.0123456789" is not a number`},
 		{measures: "avg(order.order_date)", want: `1:5: avg takes numbers`},
-		{measures: "min(order.order_date+1)", want: `dates are not computed with`},
+		{measures: "min(order.order_date+1)", want: `the time between two`},
 		{measures: "sum(" + strings.Repeat("(", 65) + "1" + strings.Repeat(")", 65) + ")", want: `more than 64 levels`},
 		{measures: "sum(" + strings.Repeat("1+", 64) + "1)", want: `more than 64 fields and numbers`},
 		{measures: strings.Repeat("count,", 40), want: `at most`},

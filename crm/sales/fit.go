@@ -2,20 +2,16 @@ package sales
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// room is how many bytes of ops an edit holds. It leaves the Mutation room for the numbers
-// and prices that the node fills in.
-const room = crm.MaxMutation * 3 / 4
-
 // fit divides what makes a long order of a quote. The order is a draft until its last line
 // is there, so nobody ships half of it, and who was interrupted goes on by asking again.
 // Other documents are not divided: what half an invoice has taken would be missing in the next.
 func (m *making) fit(e Edit) (Edit, error) {
-	size := sizeOf(e.Ops)
+	size := crm.SizeOf(e.Ops...)
 	switch {
-	case size <= room && len(e.Ops) <= crm.MaxOps:
+	case size <= crm.OpsRoom && len(e.Ops) <= crm.MaxOps:
 		return e, nil
 	case m.link != "":
-		return e, m.refuse(crm.CodeTooLarge, "%d lines are too many for one %s: name some of them, about %d at a time", len(m.pieces), m.Make, max(1, min(room*len(m.pieces)/size, crm.MaxOps-1)*9/10))
+		return e, m.refuse(crm.CodeTooLarge, "%d lines are too many for one %s: name some of them, about %d at a time", len(m.pieces), m.Make, max(1, min(crm.OpsRoom*len(m.pieces)/size, crm.MaxOps-1)*9/10))
 	}
 	made, accepts := e.Ops[:len(e.Ops)-1], e.Ops[len(e.Ops)-1]
 	header := inputs{}
@@ -36,7 +32,7 @@ func (m *making) fit(e Edit) (Edit, error) {
 		if there != nil {
 			continue
 		}
-		if size += sizeOf([]crm.Op{op}); size > room || len(e.Ops) == crm.MaxOps {
+		if size += crm.SizeOf(op); size > crm.OpsRoom || len(e.Ops) == crm.MaxOps {
 			break
 		}
 		e.Ops = append(e.Ops, op)
@@ -48,5 +44,3 @@ func (m *making) fit(e Edit) (Edit, error) {
 	}
 	return e, nil
 }
-
-func sizeOf(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }

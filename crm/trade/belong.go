@@ -31,6 +31,10 @@ func belong(d *crm.Draft) error {
 		case now.Deleted:
 		case e.belongs():
 			err = e.findCustomer(d, was, now)
+		case e.isFile():
+			err = e.stayBeside(d, now)
+		case was != nil && was.Root != now.Root:
+			err = e.bringFiles(d, now)
 		case e.name() == "lead" && !e.link(now, "converted_account").IsZero() && (was == nil || e.link(was, "converted_account").IsZero()):
 			err = e.bringAlong(d, now)
 		}

@@ -47,7 +47,7 @@ func (e entity) comesTo() []string {
 // out the totals of each document of which something has changed, then the balance of each
 // invoice, and how much of each order has gone out and was invoiced.
 func (Business) Derive(d *crm.Draft) error {
-	for _, step := range []func(*crm.Draft) error{belong, promise, repeat, addUpAll, advance, judge, settleAll, fulfil, draw, judgeRates, agree} {
+	for _, step := range []func(*crm.Draft) error{belong, correspond, promise, repeat, addUpAll, advance, judge, settleAll, fulfil, draw, judgeRates, agree} {
 		if err := step(d); err != nil {
 			return err
 		}
@@ -112,9 +112,11 @@ var noted = map[string][]string{
 	"lead":        {"converted_at"},
 	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
 	"order_line":  {"shipped", "invoiced"},
-	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at"}, deadlines...),
+	"message":     {"from"},
+	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, deadlines...),
 	"activity":    {"account", "contact"},
 	"feedback":    {"account", "contact", "standing"},
+	"file":        {"account"},
 }
 
 // Follows reports whether the field of e is one that Derive may set.

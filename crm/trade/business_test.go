@@ -34,14 +34,20 @@ func newOffice(tb testing.TB, own ...*crm.Entity) *office {
 	}
 	tb.Cleanup(func() { db.Close() })
 	o := &office{TB: tb, db: db, rules: trade.Business{}, fixed: map[string]crm.RecordID{}}
+	var steps [][]crm.Op
+	defined := map[string]bool{}
 	for _, e := range append(own, catalog.Entities()...) {
-		if o.schema != nil && o.schema.Entity(e.Name) != nil {
+		if defined[e.Name] {
 			continue
 		}
+		defined[e.Name] = true
 		for _, f := range e.Fields {
 			f.Immut = f.Immut && f.Kind != crm.Link // an admin has let lines move
 		}
-		o.must(o.decide(1, crm.Pending, crm.MetadataOps(e)...))
+		steps = append(steps, crm.MetadataOps(e))
+	}
+	for _, ops := range crm.Pack(steps) {
+		o.must(o.decide(1, crm.Pending, ops...))
 	}
 	o.must(o.do("create account/acme name=Acme"))
 	return o

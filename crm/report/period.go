@@ -1,0 +1,108 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+// A span is some days, months or years around today: from the start of the bucket that is from
+// away to the start of the one that is to away.
+type span struct {
+	name     string
+	unit     Bucket
+	from, to int
+}
+
+var spans = []span{
+	{"today", Day, 0, 1}, {"yesterday", Day, -1, 0}, {"this_week", Week, 0, 1}, {"last_week", Week, -1, 0}, {"this_month", Month, 0, 1}, {"last_month", Month, -1, 0},
+	{"this_quarter", Quarter, 0, 1}, {"last_quarter", Quarter, -1, 0}, {"this_year", Year, 0, 1}, {"last_year", Year, -1, 0},
+	{"last_7_days", Day, -6, 1}, {"last_30_days", Day, -29, 1}, {"last_90_days", Day, -89, 1}, {"last_12_months", Month, -11, 1},
+	{"next_7_days", Day, 0, 7}, {"next_30_days", Day, 0, 30}, {"next_90_days", Day, 0, 90}, {"next_12_months", Month, 0, 12},
+}
+
+// past is all time until now.
+const past = "past"
+
+// A Period says in filters which time a report is about.
+type Period struct {
+	Now    string
+	Before string // the time of the same length before it; "": there is none to compare with
+}
+
+// ParsePeriod reads "close_date:this_month": a path to a date or instant, and a span around now,
+// whose location says when a day begins. Blank text is all time.
+func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) (Period, error) {
+	if strings.TrimSpace(text) == "" {
+		return Period{}, nil
+	}
+	const op = "parse period"
+	path, name, _ := strings.Cut(text, ":")
+	p, err := query.PathAt(schema, e, strings.TrimSpace(path), op, text, 0)
+	if err != nil {
+		return Period{}, err
+	}
+	if k := p.Kind(); k != crm.Date && k != crm.Instant {
+		return Period{}, query.ErrorAt(op, text, 0, p.String()+" is no date but of kind "+k.String())
+	}
+	name = strings.TrimSpace(name)
+	if name == past && p.Kind() == crm.Instant {
+		return Period{Now: p.String() + " < " + literal(crm.Instant, now)}, nil
+	}
+	if name == past {
+		return Period{Now: p.String() + " < " + literal(crm.Date, now)}, nil
+	}
+	i := slices.IndexFunc(spans, func(s span) bool { return s.name == name })
+	if i < 0 {
+		known := []string{past}
+		for _, s := range spans {
+			known = append(known, s.name)
+		}
+		return Period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), "a period is one of "+strings.Join(known, ", ")+query.Suggest(name, known))
+	}
+	s := spans[i]
+	within := func(from, to int) string {
+		return p.String() + " >= " + literal(p.Kind(), s.unit.away(now, from)) + " && " + p.String() + " < " + literal(p.Kind(), s.unit.away(now, to))
+	}
+	if s.from == 0 && s.to > 1 {
+		return Period{Now: within(s.from, s.to)}, nil // what lies ahead is not compared with what was
+	}
+	return Period{Now: within(s.from, s.to), Before: within(2*s.from-s.to, s.from)}, nil
+}
+
+// away returns when the nth bucket after that of t begins, where t is.
+func (b Bucket) away(t time.Time, n int) time.Time {
+	y, m, d := t.Date()
+	switch b {
+	case Week:
+		d += 7*n - int(t.Weekday()+6)%7
+	case Month:
+		m, d = m+time.Month(n), 1
+	case Quarter:
+		m, d = m-(m-1)%3+time.Month(3*n), 1
+	case Year:
+		y, m, d = y+n, time.January, 1
+	default:
+		d += n
+	}
+	return time.Date(y, m, d, 0, 0, 0, 0, t.Location())
+}
+
+func literal(k crm.Kind, t time.Time) string {
+	if k == crm.Date {
+		return `date("` + t.Format(time.DateOnly) + `")`
+	}
+	return `timestamp("` + t.UTC().Format(time.RFC3339) + `")`
+}
+
+// Both joins two filters that must hold, either of which may be blank.
+func Both(a, b string) string {
+	if strings.TrimSpace(a) == "" || strings.TrimSpace(b) == "" {
+		return cmp.Or(strings.TrimSpace(a), strings.TrimSpace(b))
+	}
+	return "(" + a + ") && " + b
+}

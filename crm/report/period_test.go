@@ -1,0 +1,66 @@
+package report
+
+import (
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+func TestParsePeriod(t *testing.T) {
+	schema := testSchema(t)
+	sydney, err := time.LoadLocation("Australia/Sydney")
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Date(2026, 1, 1, 7, 30, 0, 0, sydney) // a Thursday; in UTC it is last year still
+	for text, want := range map[string]Period{
+		"":                          {},
+		"order_date:today":          {`order_date >= date("2026-01-01") && order_date < date("2026-01-02")`, `order_date >= date("2025-12-31") && order_date < date("2026-01-01")`},
+		"order_date:this_week":      {`order_date >= date("2025-12-29") && order_date < date("2026-01-05")`, `order_date >= date("2025-12-22") && order_date < date("2025-12-29")`},
+		"order_date:this_month":     {`order_date >= date("2026-01-01") && order_date < date("2026-02-01")`, `order_date >= date("2025-12-01") && order_date < date("2026-01-01")`},
+		"order_date:last_quarter":   {`order_date >= date("2025-10-01") && order_date < date("2026-01-01")`, `order_date >= date("2025-07-01") && order_date < date("2025-10-01")`},
+		"order_date:last_12_months": {`order_date >= date("2025-02-01") && order_date < date("2026-02-01")`, `order_date >= date("2024-02-01") && order_date < date("2025-02-01")`},
+		"placed_at:this_year":       {`placed_at >= timestamp("2025-12-31T13:00:00Z") && placed_at < timestamp("2026-12-31T13:00:00Z")`, `placed_at >= timestamp("2024-12-31T13:00:00Z") && placed_at < timestamp("2025-12-31T13:00:00Z")`},
+		"placed_at:past":            {Now: `placed_at < timestamp("2025-12-31T20:30:00Z")`},
+		"order_date:past":           {Now: `order_date < date("2026-01-01")`},
+	} {
+		got, err := ParsePeriod(schema, schema.Entity("order"), text, now)
+		if err != nil || got != want {
+			t.Errorf("%s:\n%+v, %v, want\n%+v", text, got, err, want)
+		}
+		for _, filter := range []string{got.Now, got.Before} {
+			if _, err := Parse(schema, schema.Entity("order"), "", "", filter, "", 0); err != nil {
+				t.Errorf("%s makes a filter that cannot be read: %v", text, err)
+			}
+		}
+	}
+	for text, item := range map[string]string{"order_date": "1:11", "order_date:this_moth": "1:12", "number:today": "1:1", "ordr_date:today": "1:1"} {
+		if _, err := ParsePeriod(schema, schema.Entity("order"), text, now); err == nil || crm.CodeOf(err) == "" || err.(*crm.Error).Item != item {
+			t.Errorf("%s: %v, want an error at %s", text, err, item)
+		}
+	}
+}
+
+// From one instant to another it is seconds.
+func TestRun_TimeBetween(t *testing.T) {
+	schema := testSchema(t)
+	def, err := Parse(schema, schema.Entity("order"), "", "avg(placed_at-created_at) as seconds, sum((placed_at-created_at)*0.5) as half, max(order_date-order_date) as days", "", "", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ts := NewTables(schema)
+	ts.Extend(def.Needs())
+	for i, millis := range []int64{1500, 2500, 5000} {
+		at := time.UnixMilli(1_800_000_000_000)
+		values := map[crm.FieldID]crm.Value{crm.FieldCreatedAt: crm.InstantValue(at), 21: crm.InstantValue(at.Add(time.Duration(millis) * time.Millisecond)), 18: crm.DateDays(20_000)}
+		ts.Put(orderID, benchID(orderID, i), func(f crm.FieldID) crm.Value { return values[f] })
+	}
+	got, err := ts.Run(def)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if row := got.Rows[0]; row[0].String() != "3" || row[1].String() != "4.5" || row[2].String() != "0" {
+		t.Errorf("the times between are %v, want 3, 4.5 and 0", row)
+	}
+}
