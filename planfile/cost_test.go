@@ -1,0 +1,62 @@
+package planfile
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/wan"
+)
+
+func wishOf(t *testing.T, text string) *Wish {
+	t.Helper()
+	w, err := Read(strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+// outcome returns the sites and cost of the plan, or why there is none.
+func outcome(t *testing.T, w *Wish) string {
+	p, err := Make(t.Context(), w, wan.World(), time.Time{})
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(p.Fleet().Names(), " ", p.Cost.Text("%g"))
+}
+
+const oneMaster = `
+worth: 0.6
+roles: [{name: web}]
+sites: [{name: Amsterdam, rent: 160, master: leads}, {name: London, rent: 100}]
+clients: [{name: Amsterdam, demand: {web: 1}}]
+`
+
+func TestMake_TheRentOfAMasterThatStaysIsSunk(t *testing.T) {
+	for budget, want := range map[float64]string{0: "[Amsterdam] 160 → 160", 160: "[Amsterdam] 160 → 160", 150: "sites that stay in any plan cost 160"} {
+		w := wishOf(t, oneMaster)
+		w.Budget = budget
+		if got := outcome(t, w); !strings.Contains(got, want) {
+			t.Errorf("budget %v: %s, want %s", budget, got, want)
+		}
+	}
+}
+
+func TestMake_HeadOfficesRolesCountInTheBudget(t *testing.T) {
+	for budget, want := range map[float64]string{145: "[Amsterdam Tokyo] 125 → 145", 130: "[Amsterdam] 125 → 125", 122: "a budget of 122"} {
+		w := wishOf(t, `
+worth: 1
+roles: [{name: platform}]
+sites: [{name: Amsterdam, rent: 100, price: {platform: 25}}, {name: Tokyo, rent: 20}]
+clients: [{name: Tokyo, demand: {platform: 1}}]`)
+		w.Budget = budget
+		if err := w.Adopt(Cluster{Leader: 1, Nodes: []Node{{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}}}); err != nil {
+			t.Fatal(err)
+		}
+		if got := outcome(t, w); !strings.Contains(got, want) {
+			t.Errorf("budget %v: %s, want %s", budget, got, want)
+		}
+	}
+}
