@@ -35,6 +35,7 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 		d.g.stats.metaRejected.Add(1)
 		return err
 	}
+	d.g.stats.alive.Add(1)
 	d.g.transport.learn(a.Gossip)
 	d.g.members.vindicate(n.Name, time.Now())
 	return nil
@@ -59,7 +60,11 @@ func checkedAnnouncement(n *memberlist.Node) (announcement, error) {
 
 func (d delegate) NotifyJoin(n *memberlist.Node)   { d.accept(n) }
 func (d delegate) NotifyUpdate(n *memberlist.Node) { d.accept(n) }
-func (d delegate) NotifyLeave(n *memberlist.Node)  { d.g.members.bury(n.Name, time.Now()) }
+
+func (d delegate) NotifyLeave(n *memberlist.Node) {
+	d.g.stats.dead.Add(1)
+	d.g.members.bury(n.Name, time.Now())
+}
 
 // accept lists n, whose announcement NotifyAlive has let pass.
 func (d delegate) accept(n *memberlist.Node) {
@@ -68,16 +73,19 @@ func (d delegate) accept(n *memberlist.Node) {
 	}
 }
 
-func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
+func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payload []byte) {
+	d.g.coordinates.observe(n.Name, rtt, payload)
+	d.g.stats.acks.Add(1)
 	d.g.members.sample(n.Name, rtt)
 	d.g.members.vindicate(n.Name, time.Now())
 }
 
 func (d delegate) NotifyConflict(_, _ *memberlist.Node) { d.g.stats.nameConflicts.Add(1) }
 
-// Nothing rides on an ack and no user messages or state are exchanged.
+func (d delegate) AckPayload() []byte { return d.g.coordinates.payload() }
 
-func (d delegate) AckPayload() []byte              { return nil }
+// No user messages or state are exchanged.
+
 func (d delegate) NotifyMsg([]byte)                {}
 func (d delegate) GetBroadcasts(_, _ int) [][]byte { return nil }
 func (d delegate) LocalState(bool) []byte          { return nil }

@@ -6,7 +6,7 @@
 // nodes were seen, where their sync port is, and a smoothed round-trip time to
 // each. Nobody is granted, refused or elected anything because of it, and no
 // personal data travels in it: a node announces its id, role, site and
-// addresses, nothing else.
+// addresses, and answers a ping with its Vivaldi coordinate.
 //
 // # Life
 //

@@ -19,6 +19,8 @@ type Gossip struct {
 	stats     counters
 	republish chan struct{} // capacity 1; holds a token if own changed since it was sent
 
+	coordinates *coordinates
+
 	publishing sync.Mutex // held while memberlist.UpdateNode runs, which is not safe beside itself
 
 	mu   sync.Mutex // protects what follows; never held while calling memberlist
@@ -48,6 +50,8 @@ func Open(cfg Config) (*Gossip, error) {
 		members:   newTable(),
 		republish: make(chan struct{}, 1),
 		own:       announcement{Meta: cfg.Meta, Gossip: transport.advertise},
+
+		coordinates: newCoordinates(),
 	}
 	if err := g.own.validate(); err != nil {
 		if cfg.Transport == nil {

@@ -22,6 +22,8 @@ type Stats struct {
 
 type counters struct {
 	decryptFailures, labelMismatches, metaRejected, nameConflicts, errors atomic.Uint64
+
+	alive, suspect, dead, acks atomic.Uint64
 }
 
 // logBridge turns memberlist's log lines, "[LEVEL] memberlist: text", into
@@ -49,6 +51,7 @@ func (b *logBridge) Write(line []byte) (int, error) {
 		level = slog.LevelWarn // the network's trouble, not ours
 	}
 	if name, ok := suspectIn(text); ok {
+		b.stats.suspect.Add(1)
 		b.members.suspect(name, time.Now())
 	}
 	b.logger.Log(context.Background(), level, text)
