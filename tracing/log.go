@@ -1,0 +1,33 @@
+package tracing
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+)
+
+// Logger returns a logger that adds trace_id and span_id to what is logged with the context of a
+// [Request].
+func Logger(l *slog.Logger) *slog.Logger { return slog.New(handler{l.Handler()}) }
+
+type handler struct{ slog.Handler }
+
+func (h handler) Handle(ctx context.Context, rec slog.Record) error {
+	if r := requestIn(ctx); r != nil {
+		rec = rec.Clone()
+		rec.AddAttrs(r.context().logged()...)
+	}
+	return h.Handler.Handle(ctx, rec)
+}
+
+func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return handler{h.Handler.WithAttrs(attrs)}
+}
+
+func (h handler) WithGroup(name string) slog.Handler { return handler{h.Handler.WithGroup(name)} }
+
+func (c spanContext) logged() []slog.Attr {
+	return []slog.Attr{slog.String("trace_id", c.traceID()), slog.String("span_id", spanID(c.id))}
+}
+
+func spanID(id uint64) string { return fmt.Sprintf("%016x", id) }
