@@ -46,6 +46,8 @@ type rowError struct {
 	code crm.Code
 	of   string // the column or field that is wrong, "" if that cannot be said
 	text string
+
+	columns []string // headers of the cells that are wrong, as far as that can be said
 }
 
 // and joins what is wrong with a row; either may be nil.
@@ -53,7 +55,7 @@ func (e *rowError) and(more *rowError) *rowError {
 	if e == nil || more == nil {
 		return cmp.Or(e, more)
 	}
-	return &rowError{e.line, e.code, e.of, e.text + "; " + more.text}
+	return &rowError{e.line, e.code, e.of, e.text + "; " + more.text, slices.Concat(e.columns, more.columns)}
 }
 
 func (m *mapping) rowError(row fileRow, column int, err error) *rowError {
@@ -62,6 +64,10 @@ func (m *mapping) rowError(row fileRow, column int, err error) *rowError {
 		e = &crm.Error{Code: crm.CodeInternal, Message: err.Error()}
 	}
 	text, of := e.Message, e.Item
+	var columns []string
+	if column >= 0 {
+		columns = []string{m.header[column]}
+	}
 	switch {
 	case column >= 0 && m.cards:
 		of = strings.TrimSuffix(m.header[column], "?")
@@ -75,7 +81,7 @@ func (m *mapping) rowError(row fileRow, column int, err error) *rowError {
 	if _, err := crm.ParseRecordID(of); err == nil { // tells the rows apart, not the reasons
 		of = ""
 	}
-	return &rowError{row.line, e.Code, of, text}
+	return &rowError{row.line, e.Code, of, text, columns}
 }
 
 // cell returns what a cell says: without blanks around it, with the values that
@@ -101,7 +107,7 @@ type importForm struct {
 // draft reads a row. The draft of one that is refused tells what was left out before.
 func (m *mapping) draft(row fileRow, form importForm) (*draft, *rowError) {
 	if len(row.cells) != len(m.header) {
-		return &draft{row: row}, &rowError{row.line, crm.CodeInvalid, "cells", fmt.Sprintf("the row has %d cells, the header %d", len(row.cells), len(m.header))}
+		return &draft{row: row}, &rowError{row.line, crm.CodeInvalid, "cells", fmt.Sprintf("the row has %d cells, the header %d", len(row.cells), len(m.header)), nil}
 	}
 	d, bad := m.contents(row, form)
 	if bad == nil {
@@ -113,12 +119,16 @@ func (m *mapping) draft(row fileRow, form importForm) (*draft, *rowError) {
 // contents reads the values of a row.
 func (m *mapping) contents(row fileRow, form importForm) (*draft, *rowError) {
 	d := &draft{row: row, values: make(map[*crm.Field]crm.Value, len(m.targets)+len(m.set))}
+	var bad *rowError // all of it, so that a person can correct the row at once
 	for _, t := range m.targets {
 		if err := d.put(t, m.cell(row, t.column), form); err != nil {
-			if bad := m.rowError(row, t.column, err); !m.leaveOut(d, t.optional, bad) {
-				return d, bad
+			if wrong := m.rowError(row, t.column, err); !m.leaveOut(d, t.optional, wrong) {
+				bad = bad.and(wrong)
 			}
 		}
+	}
+	if bad != nil {
+		return d, bad
 	}
 	for _, c := range m.set {
 		if err := d.put(c.target, c.text, form); err != nil {
@@ -218,7 +228,7 @@ func (m *mapping) identify(d *draft, form importForm) *rowError {
 			parts = append(parts, m.cell(d.row, i))
 		}
 		if slices.Contains(parts, "") {
-			return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key: a column of --key-from is empty"}
+			return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key: a column of --key-from is empty", nil}
 		}
 		v, err := m.key.ParseText(strings.Join(parts, "-"))
 		if err != nil {
@@ -227,7 +237,7 @@ func (m *mapping) identify(d *draft, form importForm) *rowError {
 		d.values[m.key] = v
 	}
 	if d.key = d.values[m.key]; d.key.IsNull() {
-		return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key"}
+		return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key", nil}
 	}
 	if m.key.ID != crm.FieldIDField {
 		d.id = crm.KeyedID(m.entity, m.key, d.key)
@@ -236,7 +246,7 @@ func (m *mapping) identify(d *draft, form importForm) *rowError {
 	delete(d.values, m.key)
 	id, err := crm.ParseRecordID(d.key.Str())
 	if err != nil {
-		return &rowError{d.row.line, crm.CodeInvalid, "id", "id: " + err.Error()}
+		return &rowError{d.row.line, crm.CodeInvalid, "id", "id: " + err.Error(), nil}
 	}
 	d.id = id
 	return nil

@@ -30,6 +30,7 @@ type Order struct {
 	Format string
 	Fields []string // names; nil: all that an import may write. Cards and calendars have theirs
 	Sealed bool     // records come with the texts of sealed fields; else these are left out
+	Titles bool     // of CSV and workbooks: with a column beside each link for what people call the record
 	Raw    bool     // of CSV: texts that a spreadsheet would take for formulas go as they are
 	Zone   string   // of calendars: whose days are written as whole days; "" is UTC
 }
@@ -41,8 +42,8 @@ type Writer interface {
 	Close(io.Writer) error
 }
 
-// NewWriter returns the Writer of an Order, which writes to w. The titles that cards have
-// of what they link to are read from what reader returns.
+// NewWriter returns the Writer of an Order, which writes to w. The titles of what records
+// link to are read from what reader returns.
 func NewWriter(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader) (Writer, error) {
 	if err := (Spec{Zone: o.Zone}).Validate(); err != nil {
 		return nil, err
@@ -58,6 +59,9 @@ func NewWriter(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader)
 	if err != nil {
 		return nil, err
 	}
+	if o.Titles {
+		c.reader = reader
+	}
 	if o.Format == XLSX {
 		return newWorkbook(c)
 	}
@@ -66,7 +70,24 @@ func NewWriter(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader)
 }
 
 // Columns are the fields that a table has, in its order.
-type columns struct{ fields []*crm.Field }
+type columns struct {
+	fields []*crm.Field
+	reader func() *store.Reader // of the titles of links; nil: they are left out
+}
+
+// titled ends the header of a column that tells people where the link beside it leads. An
+// import goes by the link.
+const titled = "_title"
+
+func (c columns) hasTitle(f *crm.Field) bool { return c.reader != nil && f.Kind == crm.Link }
+
+func (c columns) title(f *crm.Field, v crm.Value) (string, error) {
+	target := c.reader().Schema().Entity(f.Target)
+	if v.IsNull() || target == nil {
+		return "", nil
+	}
+	return c.reader().Title(target.ID, v.Link())
+}
 
 func columnsOf(e *crm.Entity, names []string, sealed bool) (c columns, err error) {
 	for _, name := range names {
@@ -80,7 +101,7 @@ func columnsOf(e *crm.Entity, names []string, sealed bool) (c columns, err error
 		c.fields = append(c.fields, f)
 	}
 	if names == nil {
-		c.fields = slices.DeleteFunc(e.Shown(), func(f *crm.Field) bool { return f.ReadOnly || f.Kind == crm.Sealed && !sealed })
+		c.fields = slices.DeleteFunc(e.Shown(), func(f *crm.Field) bool { return f.ReadOnly || f.Kind == crm.File || f.Kind == crm.Sealed && !sealed })
 	}
 	return c, nil
 }
@@ -90,6 +111,9 @@ func (c columns) header() (out []string) {
 	for _, f := range c.fields {
 		if f.Kind != crm.Address {
 			out = append(out, f.Name)
+			if c.hasTitle(f) {
+				out = append(out, f.Name+titled)
+			}
 			continue
 		}
 		for _, part := range parts {
@@ -124,6 +148,13 @@ func (w *csvWriter) Add(rec *crm.Record) error {
 			w.cells = append(w.cells, w.guarded(v.String(), f.Kind))
 		default:
 			w.cells = append(w.cells, v.String())
+		}
+		if w.hasTitle(f) {
+			title, err := w.title(f, v)
+			if err != nil {
+				return err
+			}
+			w.cells = append(w.cells, w.guarded(title, crm.Text))
 		}
 	}
 	return w.w.Write(w.cells)

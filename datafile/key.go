@@ -51,10 +51,24 @@ func uniqueNames(e *crm.Entity) []string {
 func (m *mapping) distinct() error {
 	for i, t := range m.targets {
 		for _, o := range m.targets[:i] {
-			if t.field == o.field && !(t.optional && o.optional && t.field.Kind == crm.Text) && (t.field.Kind != crm.Address || t.part == o.part && t.part != catalog.Street) {
+			if t.same(o) {
 				return misuse("--map", `the columns %q and %q both mean %s; leave one out with --map "%s="`, m.header[o.column], m.header[t.column], m.path+t.field.Name, m.header[t.column])
 			}
 		}
 	}
 	return nil
+}
+
+// same reports whether two columns give one value, so that one of them is too much.
+func (t target) same(o target) bool {
+	return t.field == o.field && !(t.optional && o.optional && t.field.Kind == crm.Text) && (t.field.Kind != crm.Address || t.part == o.part && t.part != catalog.Street)
+}
+
+// taken reports whether another column gives what t would.
+func (m *mapping) taken(t target) bool {
+	if t.branch != nil {
+		b := m.branchOf(t.field)
+		return b != nil && !b.makes
+	}
+	return slices.ContainsFunc(m.targets, t.same)
 }

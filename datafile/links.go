@@ -90,7 +90,7 @@ func (r *runner) draftMissing(drafts []*draft) (out []*draft) {
 				if f := l.m.missing(to, to.links...); f != nil && len(l.m.targets) == 1 {
 					continue // nobody has it, and a name alone does not make it
 				} else if f != nil {
-					bad = &rowError{d.row.line, crm.CodeRequired, l.m.path + f.Name, l.m.path + f.Name + ": a new " + l.m.entity.Name + " needs it"}
+					bad = &rowError{d.row.line, crm.CodeRequired, l.m.path + f.Name, l.m.path + f.Name + ": a new " + l.m.entity.Name + " needs it", nil}
 				}
 			}
 			if d.links[i].unmade = bad; bad != nil {

@@ -36,8 +36,9 @@ type mapping struct {
 	skips    []skip     // rows that are left out
 	makes    []string   // paths of links whose records are made where they are missing
 	branches []*branch
-	path     string  // of the link that leads here, with a point behind it
-	preset   *preset // of the program that has written the file; nil: none is known
+	path     string         // of the link that leads here, with a point behind it
+	known    map[int]string // column → how it is known where it goes: see Column
+	preset   *preset        // of the program that has written the file; nil: none is known
 }
 
 // A constant is a value that every row gets.
@@ -47,12 +48,19 @@ type constant struct {
 }
 
 // OwnColumns are those that a file of failed rows has more than its original.
-var OwnColumns = []string{"error_line", "error_code", "error"}
+var OwnColumns = []string{"error_line", "error_code", "error", "error_columns"}
+
+// own reports whether an export, or a report of failed rows, has put the column beside the others,
+// for people.
+func own(header []string, h string) bool {
+	link, ok := strings.CutSuffix(h, titled)
+	return slices.Contains(OwnColumns, h) || ok && slices.Contains(header, link)
+}
 
 // newMapping matches the header with the entity's fields: what the Spec says
 // first, then the names, labels and aliases that the schema knows.
 func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec Spec) (*mapping, error) {
-	m := &mapping{schema: schema, entity: e, header: t.header, cards: t.cards != nil, ignored: map[int]bool{}, values: map[int]map[string]string{}, makes: spec.CreateLinks}
+	m := &mapping{schema: schema, entity: e, header: t.header, cards: t.cards != nil, ignored: map[int]bool{}, values: map[int]map[string]string{}, known: map[int]string{}, makes: spec.CreateLinks}
 	for _, step := range []func(Spec) error{m.checkMakes, m.addMaps, m.addValues, m.addSet, m.addKey, m.addSkips} {
 		if err := step(spec); err != nil {
 			return nil, err
@@ -63,7 +71,7 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec Spec) (*ma
 			return nil, err
 		}
 	}
-	m.addMatches(spec.Key)
+	m.addMatches(spec)
 	for i, t := range m.targets { // other columns, such as "Vegetarian?", ask something
 		h := m.header[t.column]
 		m.targets[i].optional = t.optional || strings.HasSuffix(h, "?") && slices.Contains(contactfile.Table(e.Name).Columns(), h)
@@ -113,6 +121,7 @@ func (m *mapping) addMaps(spec Spec) error {
 		if err := m.addTarget(i, path); err != nil {
 			return err
 		}
+		m.known[i] = "asked"
 	}
 	return nil
 }
@@ -257,17 +266,24 @@ func (m *mapping) addKey(spec Spec) error {
 	return nil
 }
 
-// addMatches maps the columns that no flag speaks for.
-func (m *mapping) addMatches(key string) {
+// addMatches maps the columns that no flag speaks for. Where columns without a field may be left out,
+// so is the second of two that mean the same.
+func (m *mapping) addMatches(spec Spec) {
 	for i, h := range m.header {
-		if m.ignored[i] || slices.Contains(OwnColumns, h) || m.speaksFor(i) {
+		if m.ignored[i] || own(m.header, h) || m.speaksFor(i) {
 			continue
 		}
-		t, ok := m.match(h, key)
+		t, by := m.match(h, spec.Key)
+		ok := by != ""
+		if spec.IgnoreUnmapped && ok && m.taken(t) {
+			m.unmapped = append(m.unmapped, h)
+			continue
+		}
 		if t.column = i; ok && !m.constant(t) && (t.branch == nil || m.grow(t) == nil) {
 			if t.branch == nil {
 				m.targets = append(m.targets, t)
 			}
+			m.known[i] = by
 			continue
 		}
 		if !ok && !slices.Contains(m.keyFrom, i) && !slices.ContainsFunc(m.skips, func(s skip) bool { return s.column == i }) {
@@ -282,15 +298,26 @@ func (m *mapping) constant(t target) bool {
 }
 
 // match returns what a header means by itself: a path, as an export writes it,
-// or a name, label or alias of a field.
-func (m *mapping) match(header, key string) (target, bool) {
-	if header == "id" && key != "id" {
-		return m.aliased(header) // another program's key
+// or a name, label or alias of a field. By says which, "" if it means nothing.
+func (m *mapping) match(header, key string) (t target, by string) {
+	if header != "id" || key == "id" { // else it is another program's key
+		if t, err := m.parseTarget(header); err == nil {
+			return t, "name"
+		}
 	}
-	if t, err := m.parseTarget(header); err == nil {
-		return t, true
+	t, ok := m.aliased(header)
+	switch {
+	case !ok:
+		return t, ""
+	case slices.Contains([]string{letters(t.field.Name), letters(t.field.Label), letters(string(t.part))}, letters(header)):
+		return t, "name"
 	}
-	return m.aliased(header)
+	return t, "alias"
+}
+
+// letters is a name without what parts its words.
+func letters(name string) string {
+	return strings.NewReplacer(" ", "", "_", "", "-", "").Replace(crm.FoldText(name))
 }
 
 func (m *mapping) aliased(header string) (target, bool) {

@@ -13,9 +13,11 @@ import (
 // A File is the name by whose ending a file's format is known, how it is read from its start, and a
 // directory for what does not fit into memory.
 type File struct {
-	Name string
-	Dir  string
-	Open func() (io.ReadCloser, error)
+	Name  string
+	Dir   string
+	Open  func() (io.ReadCloser, error)
+	Fixes Fixes
+	Most  int // rows by which a survey judges the file; 0: all
 }
 
 // A Plan is what a file was found to hold, and what becomes of its rows.
@@ -41,7 +43,9 @@ type Finding struct {
 	Delimiter string   `json:"delimiter,omitempty"`
 	Dates     string   `json:"dates,omitempty"`
 	Decimals  string   `json:"decimals,omitempty"`
-	Key       string   `json:"key,omitempty"` // that tells the rows apart; "": their place in the file does
+	Doubtful  bool     `json:"dates_doubtful,omitempty"` // nothing in the file shows whether its dates have the day or the month first
+	Program   string   `json:"program,omitempty"`        // that has written the file
+	Key       string   `json:"key,omitempty"`            // that tells the rows apart; "": their place in the file does
 	Columns   []Column `json:"columns"`
 	Guesses   []string `json:"guesses,omitempty"`  // sentences about what may be wrong
 	LeftOut   []Other  `json:"left_out,omitempty"` // items of a file of cards that are no rows
@@ -52,6 +56,7 @@ type Finding struct {
 type Column struct {
 	Header string   `json:"header"`
 	Paths  []string `json:"paths"`            // none: the column is left out
+	By     string   `json:"by,omitempty"`     // how that is known: asked, program, name (of the field), or alias
 	Sample string   `json:"sample,omitempty"` // the first cell that has something in it
 }
 
@@ -127,11 +132,14 @@ func (p *Plan) survey(ctx context.Context, schema *crm.Schema, e *crm.Entity) er
 func (p *Plan) describe(v survey, look looker) {
 	p.Guesses = append(p.Guesses, p.m.guesses()...)
 	n, sure := look.settle(numerals{p.spec.Dates, p.spec.Decimals})
-	if !sure {
+	if p.Doubtful = !sure; !sure {
 		p.Guesses = append(p.Guesses, "dates such as 3/4/2026 are read with the day first; --dates mdy reads them otherwise")
 	}
 	p.form = importForm{currency: p.spec.Currency, fileHash: v.hash, numerals: n}
 	p.Rows, p.SHA256, p.Encoding, p.Dates, p.Decimals = v.rows, v.hash, p.spec.Encoding, n.dates, n.decimals
+	if p.m.preset != nil {
+		p.Program = p.m.preset.program
+	}
 	if p.m.key != nil {
 		p.Key = p.m.key.Name
 	}
@@ -141,7 +149,7 @@ func (p *Plan) describe(v survey, look looker) {
 		if paths[i] != nil {
 			p.columns = append(p.columns, i)
 		}
-		p.Columns = append(p.Columns, Column{Header: h, Paths: paths[i], Sample: look.samples[i]})
+		p.Columns = append(p.Columns, Column{Header: h, Paths: paths[i], By: p.m.known[i], Sample: look.samples[i]})
 	}
 	if v.cards != nil {
 		p.Delimiter, p.LeftOut, p.Homeless = "", v.cards.leftOut(), v.cards.homeless(p.m)
@@ -217,18 +225,19 @@ func (p *Plan) open() (*fileTable, func() error, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
+	t.fix(p.file.Fixes)
 	return t, func() error { return errors.Join(t.done(), f.Close()) }, nil
 }
 
 func (p *Plan) fileForm() fileForm {
-	return fileForm{csvForm: csvForm{p.spec.Encoding, p.spec.Delimiter}, zone: p.spec.zone(), site: p.site, room: p.file.Dir}
+	return fileForm{csvForm: csvForm{p.spec.Encoding, p.spec.Delimiter}, zone: p.spec.zone(), site: p.site, room: p.file.Dir, fixes: p.file.Fixes, most: p.file.Most}
 }
 
 // Repeated returns the columns that a file of failed rows has of the original: all but
 // the reasons of an earlier import, and of cards only those that are imported.
 func (p *Plan) Repeated() (header []string, columns []int) {
 	for i, h := range p.m.header {
-		if !slices.Contains(OwnColumns, h) && !(p.m.cards && slices.Contains(p.m.unmapped, h)) {
+		if !own(p.m.header, h) && !(p.m.cards && slices.Contains(p.m.unmapped, h)) {
 			header, columns = append(header, h), append(columns, i)
 		}
 	}

@@ -116,6 +116,7 @@ func (m *mapping) addPreset(p *preset) error {
 		if err := m.addTarget(i, path); err != nil {
 			return err
 		}
+		m.known[i] = "program"
 	}
 	for what, value := range p.values {
 		header, cell, _ := strings.Cut(what, ":")

@@ -97,9 +97,11 @@ func (n *Counts) Add(m Counts) {
 // cannot be used.
 type Problem struct {
 	Line    int      // at which it stands in the file
+	Row     int      // at which its row begins
 	Code    crm.Code // "": the row was left out as asked
 	Of      string   // the column or field; of a row that was left out, why
 	Message string
+	Columns []string // headers of the cells that are wrong; none: that cannot be said
 	Cells   []string // as the file has them; those of Plan.Repeated are to be written down
 }
 
@@ -111,6 +113,8 @@ type runner struct {
 	said  map[crm.RecordID]uint64    // what the last row of a key has said
 	begun map[crm.RecordID]bool      // by an interrupted run: whether it was to create the record
 	seed  maphash.Seed
+
+	told func(*item) // called with each row that has its fate, unless nil
 
 	logging sync.Mutex // held while Log is called
 	wave
@@ -124,11 +128,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 		return err
 	}
 	defer close()
-	r := &runner{Run: run, Plan: p, links: map[linkKey][]crm.RecordID{}, said: map[crm.RecordID]uint64{}, begun: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
-	for _, e := range run.Begun {
-		r.begun[e.Record] = r.begun[e.Record] || e.Changes == nil
-	}
-	r.clear()
+	r := p.runner(run)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows := p.read(ctx, t, run.From)
@@ -152,6 +152,15 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 		return err
 	}
 	return r.flush(ctx)
+}
+
+func (p *Plan) runner(run Run) *runner {
+	r := &runner{Run: run, Plan: p, links: map[linkKey][]crm.RecordID{}, said: map[crm.RecordID]uint64{}, begun: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
+	for _, e := range run.Begun {
+		r.begun[e.Record] = r.begun[e.Record] || e.Changes == nil
+	}
+	r.clear()
+	return r
 }
 
 // An item is a row on its way.
@@ -289,5 +298,5 @@ func (p *Plan) keyName() string {
 }
 
 func (p *Plan) noSuch(d *draft) *rowError {
-	return &rowError{d.row.line, crm.CodeNotFound, p.keyName(), fmt.Sprintf("no %s has the %s %q", p.m.entity.Name, p.keyName(), d.key)}
+	return &rowError{d.row.line, crm.CodeNotFound, p.keyName(), fmt.Sprintf("no %s has the %s %q", p.m.entity.Name, p.keyName(), d.key), nil}
 }

@@ -65,6 +65,9 @@ type fileForm struct {
 	zone *time.Location // of calendar times that name none
 	site string         // that imports it
 	room string         // directory for what does not fit into memory; "": that of the system
+
+	fixes Fixes
+	most  int // rows that a survey looks at; 0: all
 }
 
 // cardsSeen is what the rows read so far do not tell of a file of cards.
@@ -135,10 +138,10 @@ func (s *cardsSeen) next(name string, cards *contactfile.Reader) (fileRow, error
 			s.others[it.Other]++
 			continue
 		case it.Err != nil:
-			row.bad = &rowError{it.Err.Line, crm.CodeInvalid, "", it.Err.Text}
+			row.bad = &rowError{it.Err.Line, crm.CodeInvalid, "", it.Err.Text, nil}
 		}
 		for _, e := range it.Left {
-			row.left = row.left.and(&rowError{e.Line, crm.CodeInvalid, "", e.Text})
+			row.left = row.left.and(&rowError{e.Line, crm.CodeInvalid, "", e.Text, nil})
 		}
 		for i, c := range row.cells {
 			if row.cells[i] = Guard(c, crm.Phone); c != "" {
@@ -214,6 +217,7 @@ func surveyFile(name, entity string, r io.Reader, form fileForm, begin func(*fil
 		return survey{}, err
 	}
 	defer t.done()
+	t.fix(form.fixes)
 	v := survey{cards: t.cards}
 	if err := begin(t); err != nil {
 		return v, err
@@ -225,6 +229,9 @@ func surveyFile(name, entity string, r io.Reader, form fileForm, begin func(*fil
 		}
 		if err != nil {
 			return v, err
+		}
+		if v.rows == form.most && form.most > 0 {
+			return v, nil
 		}
 		v.rows++
 		see(row)

@@ -35,6 +35,9 @@ func (r *runner) flush(ctx context.Context) error {
 	}
 	for _, it := range r.items {
 		r.tell(it)
+		if r.told != nil {
+			r.told(it)
+		}
 	}
 	r.remember()
 	err := r.Done(r.items[len(r.items)-1].row.end, r.fates)
@@ -113,7 +116,11 @@ func (r *runner) tell(it *item) {
 		}
 	}
 	problem := func(e *rowError, prefix string) {
-		n.Problems = append(n.Problems, Problem{e.line, e.code, e.of, prefix + e.text, row.cells})
+		columns := e.columns
+		if columns == nil {
+			columns = r.filling(e.of)
+		}
+		n.Problems = append(n.Problems, Problem{e.line, row.line, e.code, e.of, prefix + e.text, columns, row.cells})
 	}
 	switch {
 	case it.skip != "":
@@ -154,14 +161,14 @@ func (r *runner) plan(it *item) *step {
 			}
 		}
 	case have != nil && r.spec.Mode == Create && !began:
-		it.bad = &rowError{d.row.line, crm.CodeExists, r.keyName(), "a record with this key exists and differs; --mode upsert would update it"}
+		it.bad = &rowError{line: d.row.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
 	case have == nil && r.spec.Mode == Update:
 		it.bad = r.noSuch(d)
 	case have != nil:
 		return &step{it: it, edit: Edit{r.m.entity.ID, have.ID, exported(changes)}, seen: have.seen}
 	default:
 		if f := r.m.missing(d); f != nil {
-			it.bad = &rowError{d.row.line, crm.CodeRequired, f.Name, f.Name + ": a new " + r.m.entity.Name + " needs it"}
+			it.bad = &rowError{line: d.row.line, code: crm.CodeRequired, of: f.Name, text: f.Name + ": a new " + r.m.entity.Name + " needs it"}
 			return nil
 		}
 		st := &step{it: it, edit: Edit{r.m.entity.ID, d.id, nil}, cells: inputs(changes)}

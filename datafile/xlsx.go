@@ -225,6 +225,13 @@ func (w *workbookWriter) Add(rec *crm.Record) error {
 			return err
 		}
 		cells = append(cells, cell)
+		if w.hasTitle(f) {
+			title, err := w.title(f, v)
+			if err != nil {
+				return err
+			}
+			cells = append(cells, marked(title))
+		}
 	}
 	return w.add(cells)
 }

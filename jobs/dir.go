@@ -27,6 +27,7 @@ const (
 	fileName   = "file"
 	editsName  = "edits"
 	failedName = "failed.csv"
+	fixesName  = "fixes"
 )
 
 // stateVersion is the version of job.json.
@@ -100,9 +101,9 @@ func (j *Jobs) shed(w *work) error {
 	var names []string
 	switch {
 	case w.State == Done && !w.DryRun:
-		names = []string{fileName}
+		names = []string{fileName, fixesName}
 	case w.State == Undone:
-		names = []string{fileName, editsName}
+		names = []string{fileName, fixesName, editsName}
 	}
 	for _, name := range names {
 		if err := os.Remove(j.path(w.ID, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -187,7 +188,7 @@ func (j *Jobs) take(ctx context.Context, job *Job, r io.Reader) (err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
 	h := sha256.New()
 	for to := io.MultiWriter(f, h); ; {
-		if free, err := freeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFree+spaceStep {
+		if free, err := FreeBytes(j.cfg.Dir); err != nil || free < j.cfg.MinFree+spaceStep {
 			return errors.Join(err, &crm.Error{Code: crm.CodeDiskFull, Message: fmt.Sprintf("the node's disk has %d MiB left, and an upload leaves %d free", free>>20, j.cfg.MinFree>>20)})
 		}
 		n, err := io.CopyN(to, r, spaceStep)

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// freeBytes returns how much room people have on the disk of dir.
-func freeBytes(dir string) (int64, error) {
+// FreeBytes returns how much room people have on the disk of dir.
+func FreeBytes(dir string) (int64, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
 		return 0, err

@@ -4,7 +4,7 @@ package jobs
 
 import "math"
 
-// freeBytes is not known here: the disk itself refuses what does not fit.
-func freeBytes(string) (int64, error) { return math.MaxInt64, nil }
+// FreeBytes is not known here: the disk itself refuses what does not fit.
+func FreeBytes(string) (int64, error) { return math.MaxInt64, nil }
 
 func isFull(error) bool { return false }

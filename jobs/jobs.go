@@ -14,6 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
@@ -42,6 +44,7 @@ type Config struct {
 type Jobs struct {
 	cfg  Config
 	wake chan struct{} // holds a token when a job may wait
+	took *prometheus.HistogramVec
 
 	files sync.Mutex // held by the job that runs, or by Purge: who writes the files. Locked before mu
 
@@ -96,7 +99,7 @@ func Open(c Config) (*Jobs, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	j := &Jobs{cfg: c, wake: make(chan struct{}, 1), next: 1, moved: make(chan struct{})}
+	j := &Jobs{cfg: c, took: newDurations(), wake: make(chan struct{}, 1), next: 1, moved: make(chan struct{})}
 	return j, j.load()
 }
 
@@ -160,25 +163,37 @@ func misfit(w *work, format string, args ...any) error {
 
 // Survey reads the file of a job as an import by the Spec would.
 func (j *Jobs) Survey(ctx context.Context, id int, spec datafile.Spec) (*datafile.Plan, error) {
+	plan, _, err := j.survey(ctx, id, spec, 0)
+	return plan, err
+}
+
+// survey reads at most so many rows of the file, all of them if most is 0. It returns as whom.
+func (j *Jobs) survey(ctx context.Context, id int, spec datafile.Spec, most int) (*datafile.Plan, clerk, error) {
+	who := j.clerk("")
 	j.mu.Lock()
 	w, err := j.find(id)
-	var file datafile.File
-	who := j.clerk("")
+	var name string
 	if err == nil {
-		who.actor, file = w.Actor, datafile.File{Name: w.File.Name, Dir: j.path(id, ""), Open: func() (io.ReadCloser, error) { return j.open(j.path(id, fileName), os.O_RDONLY) }}
+		who.actor, name = w.Actor, w.File.Name
 	}
 	j.mu.Unlock()
 	if err != nil {
-		return nil, err
+		return nil, who, err
 	}
+	fixes, err := j.fixes(id)
+	if err != nil {
+		return nil, who, err
+	}
+	file := datafile.File{Name: name, Dir: j.path(id, ""), Fixes: fixes, Most: most, Open: func() (io.ReadCloser, error) { return j.open(j.path(id, fileName), os.O_RDONLY) }}
 	var schema *crm.Schema
 	if _, err := who.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()
 		return nil
 	}); err != nil {
-		return nil, err
+		return nil, who, err
 	}
-	return datafile.Survey(ctx, file, spec, schema, j.cfg.Site)
+	plan, err := datafile.Survey(ctx, file, spec, schema, j.cfg.Site)
+	return plan, who, err
 }
 
 // Start has the file of a job imported, or only looks what an import would do.

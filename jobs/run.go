@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -121,6 +122,7 @@ func (j *Jobs) do(ctx context.Context, w *work) {
 			w.Error = errorOf(err)
 		}
 	}
+	j.took.WithLabelValues(string(w.State)).Observe(w.Took().Seconds())
 	w.Changed = j.cfg.Now().UTC()
 	j.cfg.Logger.Info("a job has ended", "job", w.ID, "state", w.State, "file", w.File.Name, "rows", w.Counts.Rows(), "failed", w.Counts.Failed, "took", w.Took(), "error", err)
 	if err = j.save(w); err == nil {
@@ -265,13 +267,13 @@ func (r *rejects) add(list []datafile.Problem) (size int64, err error) {
 				return 0, err
 			}
 		}
-		cells := make([]string, len(r.columns), len(r.columns)+3)
+		cells := make([]string, len(r.columns), len(r.columns)+len(datafile.OwnColumns))
 		for to, from := range r.columns {
 			if from < len(p.Cells) {
 				cells[to] = p.Cells[from]
 			}
 		}
-		if err := r.w.Write(append(cells, strconv.Itoa(p.Line), string(p.Code), p.Message)); err != nil {
+		if err := r.w.Write(append(cells, strconv.Itoa(p.Line), string(p.Code), p.Message, strings.Join(p.Columns, "\n"))); err != nil {
 			return 0, err
 		}
 	}
