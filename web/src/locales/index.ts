@@ -1,5 +1,4 @@
 import { i18n, type Messages } from "@lingui/core";
-import dayjs from "dayjs";
 
 // languages are those that the app speaks, each by its own name.
 export const languages = { en: "English", fr: "Français", es: "Español", sk: "Slovenčina" } as const;
@@ -16,20 +15,19 @@ export function preferred(): Language {
 
 const catalogues = import.meta.glob<{ messages: Messages }>("./*.po");
 
-const dates: Record<Language, () => Promise<unknown>> = {
-  en: async () => {},
-  fr: () => import("dayjs/locale/fr"),
-  es: () => import("dayjs/locale/es"),
-  sk: () => import("dayjs/locale/sk"),
-};
+// catalogueOf returns the texts of a language.
+export async function catalogueOf(language: Language): Promise<Messages> {
+  const load = catalogues[`./${language}.po`];
+  if (!load) throw new Error(`no catalogue of ${language}`);
+  return (await load()).messages;
+}
 
 // activate switches the whole app to a language and remembers it.
 export async function activate(language: Language): Promise<void> {
-  const load = catalogues[`./${language}.po`];
-  if (!load) throw new Error(`no catalogue of ${language}`);
-  const [{ messages }] = await Promise.all([load(), dates[language]()]);
-  dayjs.locale(language);
-  i18n.loadAndActivate({ locale: language, messages });
+  i18n.load(language, await catalogueOf(language)); // beside the texts that pages have brought
+  i18n.activate(language);
   localStorage.setItem(remembered, language);
+  // biome-ignore lint/suspicious/noDocumentCookie: not every browser has a cookie store
+  document.cookie = `language=${language}; path=/signin; max-age=31536000; samesite=lax`; // the node writes those pages
   document.documentElement.lang = language;
 }
