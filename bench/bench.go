@@ -26,18 +26,20 @@ type options struct {
 	edits    int           // timed one by one over the WAN and on the wire
 	idle     time.Duration // how long an idle link is watched
 	pause    time.Duration // after an edit, for the wire to fall silent
+	replicas int           // of the master that is scraped
 	restarts int
 	seeds    int // of simulated histories
+	sites    int // of the largest problem that is planned
 }
 
 func full() options {
-	return options{rounds: 3, slice: 700 * time.Millisecond, scale: 1, accounts: 100_000, node: 500_000, backlog: 100_000, lines: 100_000, entries: 10_000_000,
-		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idle: 30 * time.Second, pause: 60 * time.Millisecond, restarts: 3, seeds: 100}
+	return options{rounds: 3, slice: 700 * time.Millisecond, scale: 1, accounts: 100_000, node: 500_000, backlog: 100_000, lines: 100_000, entries: 10_000_000, replicas: 200,
+		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idle: 30 * time.Second, pause: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000}
 }
 
 func smoke() options {
-	return options{rounds: 1, slice: 30 * time.Millisecond, scale: 0.01, accounts: 1000, node: 3000, backlog: 300, lines: 3000, entries: 20_000,
-		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idle: 100 * time.Millisecond, pause: 20 * time.Millisecond, restarts: 1, seeds: 2}
+	return options{rounds: 1, slice: 30 * time.Millisecond, scale: 0.01, accounts: 1000, node: 3000, backlog: 300, lines: 3000, entries: 20_000, replicas: 2,
+		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idle: 100 * time.Millisecond, pause: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100}
 }
 
 // A bench is one run.
@@ -73,7 +75,7 @@ func run(ctx context.Context, o options) (_ *bench, err error) {
 	for _, line := range b.machine {
 		fmt.Println(line)
 	}
-	for _, s := range []section{onDisk, guarding, longLog, decided, distance, branch, importing, catchUp, mending, vaults, histories} {
+	for _, s := range []section{onDisk, guarding, longLog, decided, distance, branch, importing, catchUp, mending, vaults, scraping, histories, places} {
 		if !b.wantsAny(s.operations) {
 			continue
 		}

@@ -21,7 +21,7 @@ func TestQuick(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := b.markdown()
-	for _, s := range []section{onDisk, guarding, longLog, decided, distance, branch, importing, catchUp, mending, vaults, histories} {
+	for _, s := range []section{onDisk, guarding, longLog, decided, distance, branch, importing, catchUp, mending, vaults, scraping, histories} {
 		for _, op := range s.operations {
 			if !strings.Contains(text, "| "+op) {
 				t.Errorf("no row for %q", op)

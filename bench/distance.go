@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -33,13 +34,13 @@ func (b *bench) measureDistance(ctx context.Context) error {
 
 // farMatrix puts three masters 1 ms from each other, and two branches rtt from
 // everybody.
-func farMatrix(rtt time.Duration) (*wansim.Matrix, error) {
+func farMatrix(rtt time.Duration) (*wan.Matrix, error) {
 	text := "from,to,rtt_ms\nm1,m2,1\nm1,m3,1\nm2,m3,1\n"
 	ms := float64(rtt) / 1e6
 	for _, far := range []string{"m1,a", "m2,a", "m3,a", "m1,b", "m2,b", "m3,b", "a,b"} {
 		text += fmt.Sprintf("%s,%g\n", far, ms)
 	}
-	return wansim.ParseMatrix(strings.NewReader(text), "bench")
+	return wan.ParseMatrix(strings.NewReader(text), "bench")
 }
 
 func (b *bench) measureRTT(ctx context.Context, rtt time.Duration) (err error) {

@@ -2,6 +2,10 @@
 // in one run, and prints each operation with its budget of DESIGN.md §9.
 //
 //	go run . [-only regexp] [-rounds n] [-quick] [-records n] [-backlog n] [-markdown FILE] [-profile DIR]
+//	go run . -office DIR [-records n]
+//
+// The second form measures nothing: it serves a node with the sample company's records to the bench
+// of the browser app, in web/bench. The directory is kept for the next run.
 //
 // Engines take turns within every round and figures are medians over rounds, so
 // a machine that slows down slows all of them; read the ratios, not the
@@ -36,6 +40,7 @@ func main() {
 	rounds := flag.Int("rounds", o.rounds, "rounds of each race; medians are taken over them")
 	markdown := flag.String("markdown", "", "also write the result to this `file`")
 	profile := flag.String("profile", "", "write CPU profiles of our side of each operation to this `directory`")
+	office := flag.String("office", "", "serve a node with so many records from this `directory`, and measure nothing")
 	flag.Parse()
 	if *quick {
 		o = smoke() // sizes given by other flags are of the full run
@@ -48,6 +53,14 @@ func main() {
 	o.rounds, o.profiles = *rounds, *profile
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if *office != "" {
+		if err := serveOffice(ctx, *office, o.node); err != nil {
+			fmt.Fprintln(os.Stderr, "bench:", err)
+			stop()
+			os.Exit(1)
+		}
+		return
+	}
 	if err := publish(ctx, o, *markdown); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		stop()

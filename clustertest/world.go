@@ -18,7 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/wansim"
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // patience bounds what a command waits for, in virtual time.
@@ -89,7 +89,7 @@ func parseLines(text string) (lines, error) {
 
 // matrix puts three cities for masters close to each other and all others rtt
 // from everybody, but for the lines.
-func matrix(rtt time.Duration, lines lines, cities []string) (*wansim.Matrix, error) {
+func matrix(rtt time.Duration, lines lines, cities []string) (*wan.Matrix, error) {
 	region := []string{"hq-one", "hq-two", "hq-three"}
 	all := slices.Concat(region, cities)
 	var table strings.Builder
@@ -106,7 +106,7 @@ func matrix(rtt time.Duration, lines lines, cities []string) (*wansim.Matrix, er
 			fmt.Fprintf(&table, "%s,%s,%d\n", a, b, d.Milliseconds())
 		}
 	}
-	return wansim.ParseMatrix(strings.NewReader(table.String()), "script")
+	return wan.ParseMatrix(strings.NewReader(table.String()), "script")
 }
 
 // logger is silent unless TRADEPOST_TEST_LOG is set.

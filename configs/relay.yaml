@@ -12,12 +12,16 @@ log_level: info
 log_format: text
 web_proxies: []         # proxies in front on other machines, as 10.1.0.5: whom they ask for is believed
 egress_allow: []        # private networks that the node may call, as that of your own OpenID provider: docs/sign-in.md
+file_mb: 10             # the longest file that people may attach to a record here, up to 100
 audit_mb: 4096          # what the record of who saw and did what may take; then its oldest entries go
 watch:                  # how many different records somebody may see in an hour: docs/insider.md
   records: 2000         # on the screen
   exports: 10000        # in files
   connectors: 20000     # by a program
 load: 50000             # records a second that the node looks at for one user, program or address, over a minute; 0: no limit
+wan:                    # see docs/wan.md
+  every: 30m            # between two rounds of probes; 0s: only when somebody asks
+  networks: {}          # of clients elsewhere, by site or city: {porto: [10.2.0.0/16]}
 scrub:                  # verifies the node's files in the background
   every: 24h            # a round over each file takes so long; 0s: no scrub
   mb_per_second: 4      # at most

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -28,8 +29,9 @@ type Cluster struct {
 	running sync.WaitGroup // the nodes' Run
 	failed  chan error     // capacity 1: the first node that ended by itself
 
-	mu      sync.Mutex // protects members against New and Add
+	mu      sync.Mutex // protects the rest
 	members []*Member  // masters first, in the order they joined
+	retired int        // members that a plan has removed
 }
 
 // New makes the directories of a new cluster, starts the nodes and waits until
@@ -138,12 +140,12 @@ func (c *Cluster) Member(name string) (*Member, error) {
 }
 
 // add enters a node that does not run yet.
-func (c *Cluster) add(name string, role auth.Role, site string, place wansim.Site) *Member {
+func (c *Cluster) add(name string, role auth.Role, site string, place wan.Site) *Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := &Member{Name: name, Role: role, Site: site, Place: place, c: c}
 	m.host = c.net.Host(place.Name, name)
-	m.settings = c.settings(m, len(c.members))
+	m.settings = c.settings(m, len(c.members)+c.retired)
 	c.members = append(c.members, m)
 	return m
 }
@@ -153,6 +155,7 @@ func (c *Cluster) settings(m *Member, n int) node.Settings {
 	s := node.DefaultSettings()
 	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Place.City, m.Place.Country
 	s.Listen, s.Protocol = node.Addresses{HTTP: m.Name + wanHTTP}, c.opts.Protocol
+	s.WAN.Every = c.opts.ProbeEvery
 	s.WebProxy = c.opts.Virtual // other machines are in this process
 	if !c.opts.Virtual {
 		s.Listen.Gossip = m.Name + ":7946"
@@ -162,6 +165,9 @@ func (c *Cluster) settings(m *Member, n int) node.Settings {
 		}
 	}
 	s.Listen.Sync, s.Listen.Raft = m.Name+wanSync, m.Name+":7401"
+	if c.opts.Configure != nil {
+		c.opts.Configure(&s)
+	}
 	return s
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -16,14 +17,16 @@ import (
 // distance. In virtual time there is only the WAN, with its 0.3 ms within a city.
 type Desk struct {
 	c    *Cluster
-	at   wansim.Site
+	at   wan.Site
 	host *wansim.Host
 	http *http.Client
 }
 
 // Desk returns a new desk in m's city. The caller closes it.
-func (c *Cluster) Desk(m *Member) *Desk {
-	d := &Desk{c: c, at: m.Place, host: c.net.Host(m.Place.Name, m.Name+"-desk")}
+func (c *Cluster) Desk(m *Member) *Desk { return c.deskAt(m.Place, m.Name+"-desk") }
+
+func (c *Cluster) deskAt(place wan.Site, name string) *Desk {
+	d := &Desk{c: c, at: place, host: c.net.Host(place.Name, name)}
 	d.http = &http.Client{Transport: &http.Transport{DialContext: d.dial, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute}}
 	return d
 }
@@ -49,6 +52,9 @@ func (d *Desk) To(m *Member) (*httpapi.Client, error) {
 }
 
 func (d *Desk) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	if m := d.c.memberAt("http://" + addr); m != nil && (d.c.opts.Virtual || m.Place != d.at) {
+		addr = m.Name + wanHTTP
+	}
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/node"
@@ -13,7 +14,7 @@ import (
 
 // Run is `tradepost dev`: it starts a cluster, writes to w where its nodes are
 // and what to try, and keeps it running until ctx ends, which is no error. With
-// Options.Story it tells the story instead and ends with it.
+// Options.Story it tells the story instead and ends with it. Several goroutines write to w.
 func Run(ctx context.Context, o Options, env node.Env, w io.Writer) (err error) {
 	o = o.withDefaults()
 	fmt.Fprintf(w, "Starting %d masters and %d branches with %d accounts …\n", o.Masters, o.Sites, o.Accounts)
@@ -41,7 +42,28 @@ func Run(ctx context.Context, o Options, env node.Env, w io.Writer) (err error) 
 		fmt.Fprintln(w)
 		return Story(ctx, c, w)
 	}
+	return c.host(ctx, w)
+}
+
+// clientPause is how long a client of Run rests between two accounts.
+const clientPause = 500 * time.Millisecond
+
+// host runs the cluster with its clients, and lets plans change it.
+func (c *Cluster) host(ctx context.Context, w io.Writer) error {
+	load, err := c.NewLoad(ctx, c.opts.Clients)
+	if err != nil {
+		return err
+	}
 	c.suggest(w)
+	ctx, cancel := context.WithCancel(ctx)
+	var helping sync.WaitGroup
+	defer helping.Wait()
+	defer cancel()
+	helping.Go(func() { c.Grow(ctx, w) })
+	if len(c.opts.Clients) > 0 {
+		helping.Go(func() { load.Run(ctx, clientPause) })
+		helping.Go(func() { load.Report(ctx, w) })
+	}
 	return c.Run(ctx)
 }
 
@@ -80,6 +102,7 @@ In another terminal, as %[1]s:
   export TRADEPOST_TOKEN_FILE=%[3]s
   tradepost record list account --sort name --limit 10
   tradepost report order --group status --measure count
+  tradepost wan matrix
   tradepost wan cut %[1]s        # the branch goes on without head office
   tradepost record create account name="Corner Shop"
   tradepost outbox list

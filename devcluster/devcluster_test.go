@@ -13,11 +13,11 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/wansim"
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 func TestOptions_Refused(t *testing.T) {
-	tiny := wansim.Uniform(time.Millisecond, "a", "b", "c", "d")
+	tiny := wan.Uniform(time.Millisecond, "a", "b", "c", "d")
 	for name, c := range map[string]struct {
 		o    Options
 		item string

@@ -15,7 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/sample"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/wansim"
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // KeyAccounts is the territory that every branch holds besides its own, which
@@ -50,7 +50,7 @@ func (c *Cluster) found(ctx context.Context, p plan) error {
 	return c.Settle(ctx)
 }
 
-func (c *Cluster) foundMasters(ctx context.Context, places []wansim.Site) error {
+func (c *Cluster) foundMasters(ctx context.Context, places []wan.Site) error {
 	for i, place := range places {
 		m := c.add(fmt.Sprintf("m%d", i+1), auth.RoleMaster, headOffice, place)
 		if i > 0 {
@@ -139,7 +139,7 @@ func (c *Cluster) launch(ctx context.Context, m *Member) error {
 
 // foundSites makes a site and a territory of its own a branch, and the territory
 // that all share.
-func (c *Cluster) foundSites(ctx context.Context, places []wansim.Site) error {
+func (c *Cluster) foundSites(ctx context.Context, places []wan.Site) error {
 	if err := c.AddTerritory(ctx, KeyAccounts, "Key accounts"); err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (c *Cluster) AddTerritory(ctx context.Context, code, name string) error {
 
 // AddSite makes a site that holds the territories, of which the first is its
 // home.
-func (c *Cluster) AddSite(ctx context.Context, name string, at wansim.Site, territories ...string) error {
+func (c *Cluster) AddSite(ctx context.Context, name string, at wan.Site, territories ...string) error {
 	cells := []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(name)}, {Field: crm.SiteCity, Value: crm.TextValue(at.City)}}
 	if len(territories) > 0 {
 		cells = append(cells, crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue(territories...)},
@@ -210,7 +210,7 @@ func (c *Cluster) commit(ctx context.Context, req crm.Request, shown bool) error
 }
 
 // seed makes up customers for the sites, or for head office if there are none.
-func (c *Cluster) seed(ctx context.Context, places []wansim.Site) error {
+func (c *Cluster) seed(ctx context.Context, places []wan.Site) error {
 	if c.opts.Accounts == 0 {
 		return nil
 	}
@@ -253,7 +253,7 @@ func (c *Cluster) seedAccounts(ctx context.Context, data *sample.Data) error {
 	return context.Cause(ctx)
 }
 
-func (c *Cluster) foundBranches(ctx context.Context, places []wansim.Site) error {
+func (c *Cluster) foundBranches(ctx context.Context, places []wan.Site) error {
 	var members []*Member
 	for _, at := range places {
 		members = append(members, c.add(siteName(at.City), auth.RoleReplica, siteName(at.City), at))
@@ -273,7 +273,7 @@ func (c *Cluster) foundBranches(ctx context.Context, places []wansim.Site) error
 }
 
 // AddFollower lets a master join that has no vote and stands at a place of its own.
-func (c *Cluster) AddFollower(ctx context.Context, place wansim.Site) (*Member, error) {
+func (c *Cluster) AddFollower(ctx context.Context, place wan.Site) (*Member, error) {
 	m := c.add(fmt.Sprintf("m%d", len(c.Masters())+1), auth.RoleMaster, headOffice, place)
 	m.setFollows(true)
 	return m, c.join(ctx, m)
@@ -282,7 +282,7 @@ func (c *Cluster) AddFollower(ctx context.Context, place wansim.Site) (*Member, 
 // AddBranch makes a replica for a site that AddSite has made and waits until it
 // can serve. It serves others itself if relay is set, and tries the nodes called
 // via before the masters.
-func (c *Cluster) AddBranch(ctx context.Context, name string, place wansim.Site, relay bool, via ...string) error {
+func (c *Cluster) AddBranch(ctx context.Context, name string, place wan.Site, relay bool, via ...string) error {
 	m := c.add(name, auth.RoleReplica, name, place)
 	m.settings.Relay = relay
 	for _, name := range via {

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -22,7 +23,7 @@ type Member struct {
 	Name  string // its host on the WAN; of a branch the site's name too
 	Role  auth.Role
 	Site  string
-	Place wansim.Site
+	Place wan.Site
 	c     *Cluster
 
 	mu       sync.Mutex // protects the rest

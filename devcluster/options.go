@@ -5,11 +5,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/wansim"
+	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // Bounds of the Options.
@@ -24,10 +26,12 @@ const (
 // Options say what a cluster consists of. The zero Options are 3 masters in
 // Europe and 3 branches far from each other, without data.
 type Options struct {
+	Configure func(*node.Settings) // changes what is chosen for each node; may be nil
+
 	Sites     int                // branches; 0 means 3, or as many as there are Cities
 	Cities    []string           // where the branches stand, of the WAN's; empty: far from each other
 	WAN       string             // "world", the default, or the path of a CSV table of round trips
-	Matrix    *wansim.Matrix     // used instead of WAN, if not nil
+	Matrix    *wan.Matrix        // used instead of WAN, if not nil
 	Masters   int                // 0 means 3; at most 7
 	Accounts  int                // of the sample data; 0: no data
 	Dir       string             // where the nodes' directories are made; "" is a temporary directory
@@ -40,6 +44,9 @@ type Options struct {
 	Progress  func(accounts int) // told how many sample accounts are decided, from several goroutines; may be nil
 	Protocol  uint16             // the version that every node is held at, see node.Settings; 0: the newest
 	Virtual   bool               // time is a synctest bubble's: no port outside the simulated WAN is opened
+
+	Clients    []string      // cities in which Run keeps a [Load] at work
+	ProbeEvery time.Duration // between two rounds in which each node measures the WAN; 0: only when it is asked to
 }
 
 func badOption(item, format string, args ...any) error {
@@ -87,19 +94,22 @@ func (o Options) validate() error {
 }
 
 // matrix returns the round trips that the options name.
-func (o Options) matrix() (*wansim.Matrix, error) {
+func (o Options) matrix() (*wan.Matrix, error) {
 	if o.Matrix != nil {
 		return o.Matrix, nil
 	}
 	if o.WAN == "world" {
-		return wansim.World(), nil
+		return wan.World(), nil
 	}
 	f, err := os.Open(o.WAN)
 	if err != nil {
 		return nil, badOption("wan", "%v; give world or the path of a CSV table of round trips", err)
 	}
 	defer f.Close()
-	m, err := wansim.ParseMatrix(f, o.WAN)
+	m, err := wan.ParseMatrix(f, o.WAN)
+	if err == nil {
+		err = m.Complete()
+	}
 	if err != nil {
 		return nil, badOption("wan", "%v", err)
 	}
@@ -108,13 +118,13 @@ func (o Options) matrix() (*wansim.Matrix, error) {
 
 // A plan says who stands where.
 type plan struct {
-	masters  []wansim.Site
-	branches []wansim.Site
+	masters  []wan.Site
+	branches []wan.Site
 }
 
 // plan chooses cities. Masters share the cities of a region in turn; a branch has
 // its city to itself, so that cutting a city off cuts one node off.
-func (o Options) plan(m *wansim.Matrix) (p plan, err error) {
+func (o Options) plan(m *wan.Matrix) (p plan, err error) {
 	region := m.Region()
 	for i := range o.Masters {
 		at, err := m.Find(region[i%len(region)])
@@ -135,7 +145,7 @@ func (o Options) plan(m *wansim.Matrix) (p plan, err error) {
 	return p, p.place(m, cities)
 }
 
-func (p *plan) place(m *wansim.Matrix, cities []string) error {
+func (p *plan) place(m *wan.Matrix, cities []string) error {
 	names := map[string]bool{}
 	for _, city := range cities {
 		at, err := m.Find(city)
@@ -157,7 +167,7 @@ func (p *plan) place(m *wansim.Matrix, cities []string) error {
 
 // taken reports whether a node stands at the place.
 func (p *plan) taken(place string) bool {
-	return slices.ContainsFunc(slices.Concat(p.masters, p.branches), func(s wansim.Site) bool { return s.Name == place })
+	return slices.ContainsFunc(slices.Concat(p.masters, p.branches), func(s wan.Site) bool { return s.Name == place })
 }
 
 // siteName makes "sao-paulo" of "São Paulo".

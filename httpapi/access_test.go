@@ -32,6 +32,7 @@ type matrix struct {
 	rights  map[string]map[string]crm.Op
 	forgets []string // channels that forget who asks, as a leak
 	program bool     // who asks is a connector that has the role, not a user
+	portal  *guest   // who asks is a customer who is signed in to the portal; nil: he is not
 
 	made         int // values
 	cells, wrong int
@@ -190,14 +191,18 @@ func (m *matrix) valueOf(e *crm.Entity, f *crm.Field) *marked {
 	number := fmt.Sprint(7_100_000 + n)
 	v := &marked{entity: e, field: f, value: word, mark: word}
 	known := map[string]any{"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account", "share.record": m.ids["account"].String(), "distinction.entity": "account", "distinction.record": m.ids["account"].String(), "distinction.other": m.ids["account"].String(),
-		"account.territory": "lis", "lead.territory": "lis", "calendar.hours": "mon-fri 09:00-17:00", "saved_view.entity": "account", "favourite.entity": "account", "mass_update.entity": "account",
-		"favourite.record": m.ids["account"].String(), "favourite.user": "system", "user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon"}
+		"account.territory": "lis", "lead.territory": "lis", "calendar.hours": "mon-fri 09:00-17:00", "saved_view.entity": "account", "saved_report.entity": "account", "favourite.entity": "account", "file.entity": "account", "file.record": m.ids["account"].String(), "mass_update.entity": "account",
+		"favourite.record": m.ids["account"].String(), "favourite.user": "system", "user.time_zone": "Europe/Lisbon", "calendar.time_zone": "Europe/Lisbon", "report_schedule.dashboard": nil}
 	if value, ok := known[e.Name+"."+f.Name]; ok {
 		v.value, v.mark = value, ""
 		return v
 	}
 	if f.Name == "site" {
 		v.value, v.mark = "lisbon", ""
+		return v
+	}
+	if e.Name == "report_schedule" && f.Name == "to" {
+		v.value = word + "@example.org"
 		return v
 	}
 	switch f.Kind {
@@ -226,6 +231,8 @@ func (m *matrix) valueOf(e *crm.Entity, f *crm.Field) *marked {
 		if v.value = v.mark; f.Kind == crm.Instant {
 			v.value = v.mark + "T08:00:00Z"
 		}
+	case crm.File:
+		v.value, v.mark = "Ynl0ZXM=", ""
 	case crm.Address:
 		v.value = map[string]string{"city": word}
 	case crm.Link:
@@ -239,9 +246,16 @@ func (m *matrix) valueOf(e *crm.Entity, f *crm.Field) *marked {
 	return v
 }
 
-// level returns how far the role's right for an action reaches, read off the records.
+// level returns how far the role's right for an action reaches, read off the records. Files follow
+// the record that they are attached to, no list of them is exported, and customers get none.
 func (m *matrix) level(role string, e *crm.Entity, f crm.FieldID) string {
-	right, ok := m.rights[role][e.Name]
+	name := e.Name
+	if strings.HasPrefix(name, "file") {
+		if name = "account"; f == crm.RightExport || role == "customer" {
+			return "none"
+		}
+	}
+	right, ok := m.rights[role][name]
 	if !ok {
 		right = m.rights[role][crm.EveryEntity]
 	}
@@ -257,7 +271,7 @@ func valueIn(op crm.Op, f crm.FieldID) crm.Value {
 }
 
 // private are the entities of what people keep for themselves: here that is of "sales".
-var private = []string{"saved_view", "favourite", "mass_update", "mass_update_part"}
+var private = []string{"saved_view", "saved_report", "dashboard", "dashboard_card", "report_schedule", "favourite", "mass_update", "mass_update_part"}
 
 // may says what the matrix must find: whether the role may do the action with the field of the
 // one record that there is.
@@ -265,9 +279,11 @@ func (m *matrix) may(role string, v *marked, action crm.FieldID) bool {
 	if slices.Contains(private, v.entity.Name) && role != "sales" {
 		return false
 	}
-	reaches := func(l string) bool { return l != "" && l != "none" && (l != "own" || role == "sales") }
+	reaches := func(l string) bool {
+		return l != "" && l != "none" && (l != "own" || role == "sales" || m.portal != nil)
+	}
 	right := m.rights[role][v.entity.Name]
-	hidden := slices.Contains(valueIn(right, crm.RightHidden).Set(), v.field.Name)
+	hidden := !shows(right, v.field.Name)
 	fixed := slices.Contains(valueIn(right, crm.RightFixed).Set(), v.field.Name) || v.entity.Name == "user" && slices.Contains([]string{"email", "roles", "team", "site", "active"}, v.field.Name)
 	return reaches(m.level(role, v.entity, crm.RightRead)) && reaches(m.level(role, v.entity, action)) && !hidden && (action != crm.RightEdit || !fixed)
 }
@@ -275,11 +291,21 @@ func (m *matrix) may(role string, v *marked, action crm.FieldID) bool {
 // knows says whether the role can name the field, if it sees no record that has it.
 func (m *matrix) knows(role string, v *marked) bool {
 	read := m.level(role, v.entity, crm.RightRead)
-	return read != "" && read != "none" && !slices.Contains(valueIn(m.rights[role][v.entity.Name], crm.RightHidden).Set(), v.field.Name)
+	return read != "" && read != "none" && shows(m.rights[role][v.entity.Name], v.field.Name)
 }
+
+// shows reports whether the right shows the field.
+func shows(right crm.Op, field string) bool {
+	only := valueIn(right, crm.RightOnly).Set()
+	return !slices.Contains(valueIn(right, crm.RightHidden).Set(), field) && (len(only) == 0 || slices.Contains(only, field))
+}
+
+// inPortal are the channels that customers have at all.
+var inPortal = []string{"get", "list", "expand", "schema", "fields", "filter", "sort", "search", "edit"}
 
 // agree notes whether a channel shows a field as it must.
 func (m *matrix) agree(role, channel string, v *marked, got, want bool) {
+	want = want && (m.portal == nil || slices.Contains(inPortal, channel))
 	m.cells++
 	if got == want {
 		return
@@ -300,14 +326,22 @@ func (m *matrix) look(role, channel, method, path, body string) (int, string) {
 	if slices.Contains(m.forgets, channel) {
 		actor = "system"
 	}
-	status, answer := m.ask(actor, method, path, body)
+	ask := func() (int, string) { return m.ask(actor, method, path, body) }
+	if m.portal != nil {
+		ask = func() (int, string) { return m.portal.ask(method, "/portal"+path, body) }
+	}
+	status, answer := ask()
 	answer = random.ReplaceAllString(answer, "")
 	for _, mark := range marks.FindAllString(answer, -1) {
 		i := slices.IndexFunc(m.fields, func(v *marked) bool { return v.mark == mark })
 		if i < 0 || strings.Contains(path+body, mark) && status >= 400 { // an error repeats what was asked
 			continue
 		}
-		if v := m.fields[i]; !m.may(role, v, crm.RightRead) {
+		v := m.fields[i]
+		if m.portal != nil && v.entity.Name == "payment" && v.field.Name == "amount" { // the invoice says what was paid
+			continue
+		}
+		if !m.may(role, v, crm.RightRead) {
 			m.agree(role, channel, v, true, false)
 		}
 	}
@@ -406,6 +440,9 @@ func TestRights_EveryChannelAgrees(t *testing.T) {
 	m.program = true
 	m.run("billing", "shipping", "auditor", "data_protection")
 	m.program = false
+	m.portal = m.customer(t, m.ids["contact"].String())
+	m.run("customer")
+	m.portal = nil
 	t.Logf("%d fields with values of their own, %d cells, %d disagreements", len(m.fields), m.cells, m.wrong)
 	for _, f := range m.found {
 		t.Error(f)
@@ -519,7 +556,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 			}
 		}
 		for j, of := range levels {
-			for _, rest := range []string{"", "/history", "/overview"} {
+			for _, rest := range []string{"", "/history", "/overview", "/annex"} {
 				status, _ := m.ask(level+"@example.com", "GET", "/api/v1/account/"+accounts[level+" "+of]+rest, "")
 				if want := map[bool]int{true: 200, false: 404}[j <= i]; status != want {
 					t.Errorf("account%s of %s for who sees %s: %d, want %d", rest, of, level, status, want)

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/discovery"
 )
 
 // toApp answers GET / for who types the node's address.
@@ -25,14 +26,25 @@ func toApp(w http.ResponseWriter, r *http.Request, _ Caller) error {
 // app answers GET /app/… with a file of the browser app. The app knows its pages itself, so every
 // path that is no file's gets index.html.
 func (s *Server) app(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	name := r.PathValue("file")
+	return s.file(w, r, r.PathValue("file"), "index.html")
+}
+
+// portal answers GET /portal/… with the page for customers. Its scripts are below /app/, beside those of the app.
+func (s *Server) portal(w http.ResponseWriter, r *http.Request, _ Caller) error {
+	return s.file(w, r, "", "portal.html")
+}
+
+// file answers with a file of the browser app, or with the page where there is none of that name.
+func (s *Server) file(w http.ResponseWriter, r *http.Request, name, page string) error {
 	b, err := fs.ReadFile(s.cfg.App, name)
 	if err != nil && filepath.Ext(name) == "" {
-		name = "index.html"
+		name = page
 		b, err = fs.ReadFile(s.cfg.App, name)
 	}
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && name == "index.html":
+	switch own := s.serving.own.Load(); {
+	case name == page && !own.Serves(discovery.Application):
+		return s.sendOn(w, r)
+	case errors.Is(err, fs.ErrNotExist) && name == page:
 		return &crm.Error{Code: crm.CodeNotFound, Item: "app", Message: "this program was built without the browser app; `make` builds both"}
 	case err != nil:
 		return &crm.Error{Code: crm.CodeNotFound, Item: r.URL.Path, Message: "the browser app has no such file; load the page anew"}
@@ -41,7 +53,7 @@ func (s *Server) app(w http.ResponseWriter, r *http.Request, _ Caller) error {
 	if strings.HasPrefix(name, "assets/") {
 		kept = "public, max-age=31536000, immutable" // their names say what is in them
 	}
-	if name == "index.html" {
+	if filepath.Ext(name) == ".html" {
 		b = admitStyles(w.Header(), b, s.cfg.Rand)
 	}
 	w.Header().Set("Cache-Control", kept)

@@ -68,25 +68,34 @@ func (s *Server) listAttention(w http.ResponseWriter, r *http.Request, caller Ca
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "attention", func(rd *store.Reader, p *page) (int, error) {
-		l, err := attentionList(rd.Schema(), q)
+		out, scanned, err := attentions(rd, q)
 		if err != nil {
 			return 0, err
 		}
-		found, err := rd.List(l)
-		if err != nil {
-			return 0, err
-		}
-		out := Attentions{Items: []Attention{}, Next: found.Next}
-		for _, rec := range found.Records {
-			a, err := attentionOf(rd, rec)
-			if err != nil {
-				return 0, err
-			}
-			a.hide()
-			out.Items = append(out.Items, a)
-		}
-		return found.Scanned, p.marshal(out)
+		return scanned, p.marshal(out)
 	})
+}
+
+// attentions returns a page of the attention list, and how many records were looked at for it.
+func attentions(rd *store.Reader, q params) (Attentions, int, error) {
+	l, err := attentionList(rd.Schema(), q)
+	if err != nil {
+		return Attentions{}, 0, err
+	}
+	found, err := rd.List(l)
+	if err != nil {
+		return Attentions{}, 0, err
+	}
+	out := Attentions{Items: []Attention{}, Next: found.Next}
+	for _, rec := range found.Records {
+		a, err := attentionOf(rd, rec)
+		if err != nil {
+			return Attentions{}, 0, err
+		}
+		a.hide()
+		out.Items = append(out.Items, a)
+	}
+	return out, found.Scanned, nil
 }
 
 func attentionList(schema *crm.Schema, q params) (query.List, error) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tradepost-crm/tradepost/autopilot"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -233,6 +234,8 @@ func wanted(into any) string {
 		return "true or false"
 	case *int:
 		return "a whole number"
+	case *autopilot.Duration:
+		return `a time such as "10s"`
 	case *[]string:
 		return "a list of texts"
 	}

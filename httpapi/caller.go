@@ -79,12 +79,15 @@ func (c Caller) while(ctx context.Context, make func(context.Context) error) err
 	return err
 }
 
+// headerUnattended marks a request that a page makes by itself, with nobody before it: it keeps no session alive.
+const headerUnattended = "Tradepost-Unattended"
+
 // callerOf returns who asks, or has asked and is still being answered.
 func (s *Server) callerOf(r *http.Request, asks bool) (Caller, error) {
 	c := Caller{Address: addressOf(r)}
 	var err error
 	if secret := cookie(r, cookieSession); secret != "" && s.cfg.Gate != nil && r.Header.Get("Authorization") == "" {
-		who, x, debt, err := s.cfg.Gate.Who(r.Context(), secret, asks)
+		who, x, debt, err := s.cfg.Gate.Who(r.Context(), secret, asks && r.Header.Get(headerUnattended) == "")
 		c.Actor, c.Session, c.Confirmed, c.owes = who.Email, x.ID, x.Confirmed, debt
 		return c, err
 	}

@@ -22,6 +22,8 @@ type Client struct {
 	BaseURL string       // as http://localhost:8400
 	Token   string       // bearer token; "" sends none
 	HTTP    *http.Client // nil: http.DefaultClient
+
+	Failover *Failover // nil: no other node is asked
 }
 
 // maxAnswer bounds an answer, in bytes.
@@ -32,7 +34,8 @@ type request struct {
 	method, path string
 	query        url.Values
 	header       http.Header
-	body         any // nil: none; an io.Reader is sent as it is, all else as JSON
+	body         any  // nil: none; an io.Reader is sent as it is, all else as JSON
+	anywhere     bool // every node that holds the records can answer it
 }
 
 // path joins the parts to a path, each escaped.
@@ -65,6 +68,9 @@ func (c *Client) do(ctx context.Context, q request, out any) (http.Header, error
 
 // open sends q and returns the answer with its body open, or the error it tells of.
 func (c *Client) open(ctx context.Context, q request) (*http.Response, error) {
+	if c.Failover != nil && q.anywhere {
+		return c.Failover.open(ctx, c, q)
+	}
 	r, err := c.request(ctx, q)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ func (c *Client) Duplicates(ctx context.Context, entity string, limit int) (Dupl
 	q := url.Values{"entity": {entity}}
 	setLimit(q, limit)
 	var out Duplicates
-	_, err := c.do(ctx, request{method: "GET", path: path("duplicates"), query: q}, &out)
+	_, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("duplicates"), query: q}, &out)
 	return out, err
 }
 
@@ -22,7 +22,7 @@ func (c *Client) FindDuplicates(ctx context.Context, entity string, fields Field
 	if err := fields.check(); err != nil {
 		return out, err
 	}
-	_, err := c.do(ctx, request{method: "POST", path: path(entity, "duplicates"), body: fields}, &out)
+	_, err := c.do(ctx, request{method: "POST", anywhere: true, path: path(entity, "duplicates"), body: fields}, &out)
 	return out, err
 }
 

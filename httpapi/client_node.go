@@ -33,14 +33,14 @@ func (c *Client) Attention(ctx context.Context, a Watch) (Attentions, error) {
 	set(q, "cursor", a.Cursor)
 	setLimit(q, a.Limit)
 	var out Attentions
-	_, err := c.do(ctx, request{method: "GET", path: path("attention"), query: q}, &out)
+	_, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("attention"), query: q}, &out)
 	return out, err
 }
 
 // AttentionItem returns one item of the attention list.
 func (c *Client) AttentionItem(ctx context.Context, id string) (Attention, error) {
 	var out Attention
-	_, err := c.do(ctx, request{method: "GET", path: path("attention", id)}, &out)
+	_, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("attention", id)}, &out)
 	return out, err
 }
 
@@ -102,7 +102,7 @@ func changeIn(event, data string) (ChangeEvent, error) {
 // Schema returns the live schema.
 func (c *Client) Schema(ctx context.Context) (*crm.Schema, error) {
 	var text SchemaText
-	if _, err := c.do(ctx, request{method: "GET", path: path("schema")}, &text); err != nil {
+	if _, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("schema")}, &text); err != nil {
 		return nil, err
 	}
 	return text.Schema()

@@ -60,7 +60,7 @@ func (c *Client) Overview(ctx context.Context, entity, id string, limit int) (Ov
 	if limit > 0 {
 		q.Set("limit", strconv.Itoa(limit))
 	}
-	h, err := c.do(ctx, request{method: "GET", path: path(entity, id, "overview"), query: q}, &out)
+	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path(entity, id, "overview"), query: q}, &out)
 	return out, parseFreshness(h), err
 }
 

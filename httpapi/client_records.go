@@ -53,7 +53,7 @@ func setLimit(q url.Values, limit int) {
 // Get returns one record and what it was read from.
 func (c *Client) Get(ctx context.Context, entity, id string, a Asked) (Item, crm.Freshness, error) {
 	var it Item
-	h, err := c.do(ctx, request{method: "GET", path: path(entity, id), query: a.query(), header: a.header()}, &it)
+	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path(entity, id), query: a.query(), header: a.header()}, &it)
 	return it, parseFreshness(h), err
 }
 
@@ -83,7 +83,7 @@ func (c *Client) Page(ctx context.Context, entity string, q Query) (Listed, crm.
 	set(values, "cursor", q.Cursor)
 	setLimit(values, q.Limit)
 	var out Listed
-	h, err := c.do(ctx, request{method: "GET", path: path(entity), query: values, header: q.header()}, &out)
+	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path(entity), query: values, header: q.header()}, &out)
 	return out, parseFreshness(h), err
 }
 
@@ -187,6 +187,7 @@ func seen(token string) http.Header {
 
 func (c *Client) edit(ctx context.Context, q request) (Edited, error) {
 	var out Edited
+	q.anywhere = true
 	h, err := c.do(ctx, q, &out.Written)
 	if err != nil {
 		return out, err
@@ -238,6 +239,7 @@ func mutationBody(m MutationText) any {
 
 func (c *Client) mutated(ctx context.Context, q request) (Mutated, error) {
 	var out Mutated
+	q.anywhere = true
 	h, err := c.do(ctx, q, &out.Written)
 	if err != nil {
 		return out, err
@@ -258,7 +260,7 @@ func (c *Client) Search(ctx context.Context, text string, entities []string, lim
 	q := url.Values{"q": {text}}
 	set(q, "entity", strings.Join(entities, ","))
 	setLimit(q, limit)
-	return items[Hit](ctx, c, request{method: "GET", path: path("search"), query: q})
+	return items[Hit](ctx, c, request{method: "GET", anywhere: true, path: path("search"), query: q})
 }
 
 // Agenda returns what is to be done by a user or a queue within so many days; empty
@@ -270,7 +272,7 @@ func (c *Client) Agenda(ctx context.Context, user, queue string, days int) ([]Du
 	if days > 0 {
 		q.Set("days", strconv.Itoa(days))
 	}
-	return items[Duty](ctx, c, request{method: "GET", path: path("agenda"), query: q})
+	return items[Duty](ctx, c, request{method: "GET", anywhere: true, path: path("agenda"), query: q})
 }
 
 // items calls for an answer that is a list without pages.
@@ -289,23 +291,13 @@ type Summary struct {
 
 	Currency string // show amounts in it, "own" for the organisation's; "": each in its own
 	RateDate string // path to the day whose exchange rate counts; "": the usual one
+	Period   string // time that it is about, as "close_date:this_month"; "": all
 }
 
 // Report runs a report and says what it was read from.
 func (c *Client) Report(ctx context.Context, s Summary) (ReportText, crm.Freshness, error) {
-	q := url.Values{"entity": {s.Entity}}
-	set(q, "group", s.Group)
-	set(q, "measure", s.Measure)
-	set(q, "filter", s.Filter)
-	set(q, "sort", s.Sort)
-	set(q, "currency", s.Currency)
-	set(q, "rate_date", s.RateDate)
-	setLimit(q, s.Limit)
-	if s.Titles {
-		q.Set("expand", "*")
-	}
 	var out ReportText
-	h, err := c.do(ctx, request{method: "GET", path: path("reports"), query: q, header: Asked{Demand: s.Demand}.header()}, &out)
+	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("reports"), query: s.query(), header: Asked{Demand: s.Demand}.header()}, &out)
 	return out, parseFreshness(h), err
 }
 
@@ -338,7 +330,7 @@ func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Write
 		}
 		header.Set(headerReason, x.Reason)
 	}
-	resp, err := c.patient().open(ctx, request{method: "GET", path: path("export"), query: q, header: header})
+	resp, err := c.patient().open(ctx, request{method: "GET", anywhere: true, path: path("export"), query: q, header: header})
 	if err != nil {
 		return err
 	}

@@ -11,10 +11,18 @@ func (c *Client) SetPassword(ctx context.Context, user, password string) error {
 	return err
 }
 
-// Invite lets a user set his first password; afresh: all else by which he proves who he is ends.
-func (c *Client) Invite(ctx context.Context, user string, afresh bool) (Invitation, error) {
+// Invite lets a user set his first password; afresh: all else by which he proves who he is ends; mail: the
+// node sends it to him.
+func (c *Client) Invite(ctx context.Context, user string, afresh, mail bool) (Invitation, error) {
 	var out Invitation
-	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "invitation"), body: map[string]bool{"afresh": afresh}}, &out)
+	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "invitation"), body: map[string]bool{"afresh": afresh, "mail": mail}}, &out)
+	return out, err
+}
+
+// InviteCustomer lets a contact use the portal.
+func (c *Client) InviteCustomer(ctx context.Context, contact string) (Invitation, error) {
+	var out Invitation
+	_, err := c.do(ctx, request{method: "POST", path: path("contact", contact, "invitation"), body: struct{}{}}, &out)
 	return out, err
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -64,15 +63,19 @@ func (s *Server) makeTrue(ctx context.Context, actor string, d design.Design, dr
 	var p *design.Plan
 	f, err := s.readAs(ctx, actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		out.Version = rd.Schema().Version
-		if err := pathsFree(rd.Schema(), d); err != nil {
-			return err
-		}
 		if p, err = design.New(rd.Schema(), d); err != nil {
 			return err
 		}
 		for _, demand := range p.Demands {
 			if err := meets(rd, demand); err != nil {
 				return err
+			}
+		}
+		for i, c := range p.Changes {
+			if e := rd.Schema().Entity(c.Entity); c.Lists && e != nil {
+				if p.Changes[i].Records, err = rd.Count(e.ID); err != nil {
+					return err
+				}
 			}
 		}
 		return vouch(rd, p.Steps)
@@ -99,21 +102,6 @@ func (s *Server) makeTrue(ctx context.Context, actor string, d design.Design, dr
 		}
 	}
 	return out, nil
-}
-
-// pathsFree refuses a new entity whose records would have the path of something else.
-func pathsFree(schema *crm.Schema, d design.Design) error {
-	for _, e := range d.Entities {
-		if schema.Entity(e.Name) != nil {
-			continue
-		}
-		for path := range reserved {
-			if path == "/api/v1/"+e.Name || strings.HasPrefix(path, "/api/v1/"+e.Name+"/") {
-				return invalid(short(e.Name), "the API has a path of that name; choose another")
-			}
-		}
-	}
-	return nil
 }
 
 // vouch tells each op that changes a definition which one it was made for.

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/design"
 )
 
 const machine = `{"entities":[{"name":"machine","fields":[{"name":"serial","unique":true,"search":true},{"name":"account","kind":"link"},{"name":"run_hours","kind":"integer"}]}]}`
@@ -42,8 +45,9 @@ func TestDesign(t *testing.T) {
 		{name: "shown again", method: "GET", path: "/api/v1/machine", status: 200, want: []string{`"run_hours":12`}},
 		{name: "too late to move", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","home":"shared"}]}`, status: 400, code: "invalid", want: []string{"there are 2"}},
 		{name: "make another", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-9","run_hours":12}`, status: 201},
+		{name: "what it costs", method: "POST", path: "/api/v1/schema?dry_run=true", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","indexed":true}]}]}`, status: 200, want: []string{`"what":["indexed: true"],"records":3`}},
 		{name: "not unique", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","unique":true}]}]}`, status: 409, code: "duplicate_key", want: []string{`more than one record has \"12\"`}},
-		{name: "a path", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"search"}]}`, status: 400, code: "invalid", want: []string{"path of that name"}},
+		{name: "a path", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"search"}]}`, status: 400, code: "invalid", want: []string{"page of that name"}},
 		{name: "a part of a path", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"raft"}]}`, status: 400, code: "invalid"},
 		{name: "no list", method: "POST", path: "/api/v1/schema", body: `{"entities":{"name":"x"}}`, status: 400, code: "invalid", want: []string{"want a list"}},
 		{name: "nothing", method: "POST", path: "/api/v1/schema", body: `{}`, status: 400, code: "invalid", want: []string{"want a list"}},
@@ -51,6 +55,32 @@ func TestDesign(t *testing.T) {
 		{name: "dry how", method: "POST", path: "/api/v1/schema?dry_run=maybe", body: machine, status: 400, code: "invalid"},
 	} {
 		s.run(t, sc)
+	}
+}
+
+// TestDesign_names compares the words that no entity may have with the paths that there are.
+func TestDesign_names(t *testing.T) {
+	s := newSite(t, nil)
+	schema := schemaOf(t, s)
+	free := func(word, where string) {
+		if !design.Taken(word) && schema.Entity(word) == nil {
+			t.Errorf("%s begins with %q, and an entity could be called that: add the word to crm/design/names.go", where, word)
+		}
+	}
+	for _, r := range s.server.routes() {
+		if rest, ok := strings.CutPrefix(r.path, "/api/v1/"); ok && rest[0] != '{' {
+			word, _, _ := strings.Cut(rest, "/")
+			free(word, r.path)
+		}
+	}
+	pages, err := os.ReadFile("../web/src/router.tsx")
+	must(t, err)
+	found := regexp.MustCompile(`path: "/([a-z_]+)`).FindAllStringSubmatch(string(pages), -1)
+	if len(found) < 2 {
+		t.Fatal("no pages were found in router.tsx")
+	}
+	for _, m := range found {
+		free(m[1], "a page")
 	}
 }
 
@@ -96,5 +126,26 @@ func TestDesign_atOnce(t *testing.T) {
 	e := schemaOf(t, s).Entity("contact")
 	if e.Field("badge") == nil || e.Field("other_0") == nil || e.Field("badge").ID == e.Field("other_0").ID {
 		t.Errorf("badge %v, other %v", e.Field("badge"), e.Field("other_0"))
+	}
+}
+
+// TestRule_TriedOnSome asks one record, and the newest ones, what a rule would say of them.
+func TestRule_TriedOnSome(t *testing.T) {
+	s := newSite(t, nil)
+	s.mustCreate(t, "account", Fields{"name": "Old", "phone": "5550 0100"})
+	good := s.mustCreate(t, "account", Fields{"name": "Acme", "phone": "5550 0100"}).Item.ID
+	bad := s.mustCreate(t, "account", Fields{"name": "Bolt"}).Item.ID
+	rule := `{"entity":"account","field":"phone","expression":"phone != null","message":"Ask for a telephone number",`
+	for _, sc := range []scenario{
+		{name: "one that breaks it", body: rule + `"record":"` + bad + `"}`, status: 200, want: []string{`"checked":1,"broken":1`, `"title":"Bolt"`, "Ask for a telephone number"}},
+		{name: "one that keeps it", body: rule + `"record":"` + good + `"}`, status: 200, want: []string{`"checked":1,"broken":0`}},
+		{name: "the newest", body: rule + `"last":2}`, status: 200, want: []string{`"checked":2,"broken":1`}},
+		{name: "all", body: rule + `"last":0}`, status: 200, want: []string{`"checked":3,"broken":1`}},
+		{name: "none of that id", body: rule + `"record":"` + crm.RecordID{9}.String() + `"}`, status: 404, code: "not_found"},
+		{name: "no id", body: rule + `"record":"Bolt"}`, status: 400, code: "invalid"},
+		{name: "too many", body: rule + `"last":1001}`, status: 400, code: "invalid"},
+	} {
+		sc.method, sc.path = "POST", "/api/v1/rules/test"
+		s.run(t, sc)
 	}
 }

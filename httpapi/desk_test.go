@@ -168,6 +168,22 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 	return receipt, nil
 }
 
+func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
+	m := req.Mutation(deskNode, deskLineage, true)
+	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
+	err = d.base.View(func(tx *store.Tx) error {
+		if dec, err = crm.Decide(tx, m, deskEnv(crm.Pending, m.HLC)); err == nil && !dec.Outcome.Stands() {
+			err = &crm.Error{Code: dec.Outcome.Code, Message: dec.Outcome.Message}
+		}
+		return err
+	})
+	return dec, err
+}
+
+func deskEnv(rev crm.Rev, at crm.HLC) crm.Env {
+	return crm.Env{Rev: rev, HLC: at, Home: deskTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}}
+}
+
 // decide is the master's part.
 func (d *desk) decide(m *crm.Mutation) (crm.Outcome, error) {
 	var dec crm.Decision
@@ -176,7 +192,7 @@ func (d *desk) decide(m *crm.Mutation) (crm.Outcome, error) {
 		if err != nil {
 			return err
 		}
-		dec, err = crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: deskTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}})
+		dec, err = crm.Decide(tx, m, deskEnv(rev+1, m.HLC))
 		if err != nil {
 			return err
 		}
@@ -308,6 +324,13 @@ func (d *desk) Subscribe(ctx context.Context) <-chan crm.Change {
 }
 
 func (d *desk) Ready() error { return d.unready }
+
+// pass lets the clock go on.
+func (d *desk) pass(by time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.now = d.now.Add(by)
+}
 
 // clock is the clock of the server.
 func (d *desk) clock() time.Time {

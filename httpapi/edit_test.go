@@ -44,6 +44,20 @@ func TestMutations(t *testing.T) {
 	post("guard of unknown field", `{"ops":[`+line+`],"guards":[{"kind":"equals","entity":"account","record":"`+acme+`","field":"nam"}]}`, 400, "unknown_field")
 }
 
+// Who types an order sees what it comes to before it is saved, by the arithmetic that will count.
+func TestMutations_Try(t *testing.T) {
+	s := newSite(t, nil)
+	s.mustCreate(t, "account", Fields{"id": acme, "name": "Acme"})
+	ops := func(discount string) string {
+		return `{"ops":[{"op":"create","entity":"order","record":"` + lines + `","fields":{"account":"` + acme + `","order_date":"2026-11-21"}},
+			{"op":"create","entity":"order_line","fields":{"order":"` + lines + `","quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
+	}
+	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/try", body: ops("0.1"), status: 200,
+		want: []string{`"total":{"amount":"1.14","currency":"EUR"}`, `"tax_amount":{"amount":"0.19"`, `"amount":{"amount":"0.95"`}})
+	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/try", body: ops("10"), status: 400, code: "invalid", want: []string{"more than the whole price"}})
+	s.run(t, scenario{name: "nothing was made", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
+}
+
 // A token that is not current is no error: the edit is judged field by field.
 func TestConcurrentEdits(t *testing.T) {
 	s := newSite(t, nil)

@@ -68,7 +68,11 @@ func appendCells(dst []byte, e *crm.Entity, r *crm.Record, v *view) []byte {
 	}
 	dst = append(dst, `,"updated_at":"`...)
 	dst = appendInstant(dst, r.Stamp.HLC.Millis())
-	dst = append(dst, `","updated_by":`...)
+	dst = append(dst, '"')
+	if e.FieldByID(crm.FieldUpdatedBy) == nil {
+		return dst
+	}
+	dst = append(dst, `,"updated_by":`...)
 	return appendString(dst, r.Stamp.Actor)
 }
 
@@ -133,6 +137,8 @@ func appendValue(dst []byte, v crm.Value) []byte {
 		return appendStrings(dst, v.Set())
 	case crm.Address:
 		return appendAddress(dst, v.Address())
+	case crm.File:
+		return appendString(dst, v.String())
 	case crm.Sealed:
 		return append(dst, `{"sealed":true}`...)
 	}

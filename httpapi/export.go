@@ -26,12 +26,12 @@ var mediaTypes = map[string]string{
 // the API shows it.
 const formatLines = "jsonl"
 
-// export answers GET /api/v1/export?entity=&format=&fields=&filter=&sort=&raw=&zone=&reveal= with
+// export answers GET /api/v1/export?entity=&format=&fields=&filter=&sort=&titles=&raw=&zone=&reveal= with
 // a file. It is read page by page, so that no reader, however slow, keeps the store from
 // using its pages again: a record that is changed meanwhile is in it once, old or new.
 // Who has a session needs a fresh proof for more than a page.
 func (s *Server) export(w http.ResponseWriter, r *http.Request, c Caller) error {
-	q, err := readParams(r, "entity", "format", "fields", "filter", "sort", "raw", "zone", "reveal")
+	q, err := readParams(r, "entity", "format", "fields", "filter", "sort", "titles", "raw", "zone", "reveal")
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (x *exporter) begin(rd *store.Reader, q params) error {
 		x.out = &lineWriter{x: x, fields: fields}
 		return nil
 	}
-	x.out, err = datafile.NewWriter(&x.buf, e, datafile.Order{Format: x.format, Fields: names, Sealed: x.reveal, Raw: q.text("raw") == "true", Zone: q.text("zone")},
+	x.out, err = datafile.NewWriter(&x.buf, e, datafile.Order{Format: x.format, Fields: names, Sealed: x.reveal, Titles: q.text("titles") == "true", Raw: q.text("raw") == "true", Zone: q.text("zone")},
 		func() *store.Reader { return x.rd })
 	return err
 }

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"io"
+	"math"
 	"net/http"
 	"reflect"
 	"slices"
@@ -166,6 +168,71 @@ func (s *Server) survey(w http.ResponseWriter, r *http.Request, _ Caller) error 
 		return err
 	}
 	return writeJSON(w, http.StatusOK, plan.Finding)
+}
+
+// Bounds of what is shown of a file.
+const (
+	previewRows = 20
+	wrongRows   = 500
+)
+
+// previewJob answers POST /api/v1/jobs/{id}/preview with what the first rows would come to.
+func (s *Server) previewJob(w http.ResponseWriter, r *http.Request, _ Caller) error {
+	id, err := jobID(r)
+	if err != nil {
+		return err
+	}
+	spec, _, err := readSpec(w, r)
+	if err != nil {
+		return err
+	}
+	found, rows, err := s.cfg.Jobs.Preview(r.Context(), id, spec, previewRows)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, map[string]any{"found": found, "items": rows})
+}
+
+// wrongCells answers GET /api/v1/jobs/{id}/cells?from=&limit= with the rows that failed.
+func (s *Server) wrongCells(w http.ResponseWriter, r *http.Request, _ Caller) error {
+	q, err := readParams(r, "from", "limit")
+	if err != nil {
+		return err
+	}
+	id, err := jobID(r)
+	if err != nil {
+		return err
+	}
+	from, err := q.limit("from", math.MaxInt32)
+	if err != nil {
+		return err
+	}
+	n, err := q.limit("limit", wrongRows)
+	if err != nil {
+		return err
+	}
+	header, rows, err := s.cfg.Jobs.Wrong(id, max(from-1, 0), cmp.Or(n, wrongRows))
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, map[string]any{"header": header, "items": rows})
+}
+
+// fixCells answers PUT /api/v1/jobs/{id}/cells: they stand instead of those of the file.
+func (s *Server) fixCells(w http.ResponseWriter, r *http.Request, _ Caller) error {
+	id, err := jobID(r)
+	if err != nil {
+		return err
+	}
+	var cells []jobs.Cell
+	if err := readShape(w, r, shape{"cells": &cells}); err != nil {
+		return err
+	}
+	job, err := s.cfg.Jobs.Fix(id, cells)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, job)
 }
 
 // startJob answers POST /api/v1/jobs/{id}/start.

@@ -28,7 +28,7 @@ func TestLocked(t *testing.T) {
 			mends++
 		}
 	}
-	if mends == 0 || mends > 12 {
+	if mends == 0 || mends > 13 {
 		t.Errorf("%d routes are served", mends)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -40,6 +41,50 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, caller Caller) e
 		return err
 	}
 	return s.commit(w, r, ed)
+}
+
+// A Trial is what an edit would make of the records that it changes, and of those that follow from
+// them, such as the totals of an order. What its author does not see is left out.
+type Trial struct {
+	Records []json.RawMessage `json:"records"`
+}
+
+// try answers POST /api/v1/mutations/try: what the edit would do, or why it is refused.
+func (s *Server) try(w http.ResponseWriter, r *http.Request, caller Caller) error {
+	m, err := readMutation(w, r)
+	if err != nil {
+		return err
+	}
+	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error { return s.fillMutation(rd, m, ed) })
+	if err != nil {
+		return err
+	}
+	s.cost(w, costOp*len(ed.Ops))
+	dec, err := s.cfg.Node.Try(r.Context(), ed.Request)
+	if err != nil {
+		return err
+	}
+	out := Trial{Records: []json.RawMessage{}}
+	_, err = s.readAs(r.Context(), caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+		for _, rec := range dec.Writes {
+			e := rd.Schema().EntityByID(rec.Entity)
+			if e == nil || e.ID < crm.FirstEntity || rec.Deleted {
+				continue
+			}
+			shown, err := rd.Show(rec)
+			if err != nil {
+				return err
+			}
+			if shown != nil {
+				out.Records = append(out.Records, appendRecord(nil, e, shown, &view{rd: rd}))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, out)
 }
 
 func readMutation(w http.ResponseWriter, r *http.Request) (MutationText, error) {

@@ -63,7 +63,7 @@ func entityPaths(e *crm.Entity) map[string]object {
 	created["201"] = answer("Created", ref("Written"))
 	paths := map[string]object{
 		list: {
-			"get": op("list", "List "+e.Plural, "", []string{"View", "Filter", "Sort", "Limit", "Cursor", "Fields", "Expand", "Consistency", "Session"},
+			"get": op("list", "List "+e.Plural, "", []string{"View", "Filter", "Sort", "Limit", "Cursor", "Offset", "Each", "Fields", "Expand", "Consistency", "Session"},
 				object{"200": answer("A page", object{"type": "object", "required": []string{"items"}, "properties": object{
 					"items": object{"type": "array", "items": ref(e.Name)}, "next": object{"type": "string", "description": "cursor of the next page"}, "count": object{"type": "integer"}}})}),
 			"post": op("create", "Create one "+e.Label, e.Name+".edit", edits, created),
@@ -81,6 +81,15 @@ func entityPaths(e *crm.Entity) map[string]object {
 		one + "/history": {
 			"parameters": []object{parameter("ID")},
 			"get":        op("history", "What was done to one "+e.Label+", by whom and when", "", reads, object{"200": answer("The newest first, as far as this node has kept it", ref("History"))}),
+		},
+		one + "/annex": {
+			"parameters": []object{parameter("ID")},
+			"get":        op("annex", "The files of one "+e.Label+", and what of it is on the attention list", "", reads, object{"200": answer("Both, the newest first", ref("Object"))}),
+		},
+		one + "/files": {
+			"parameters": []object{parameter("ID")},
+			"get":        op("files", "The files of one "+e.Label, "", reads, object{"200": answer("The last one first", ref("Object"))}),
+			"post":       op("attach", "Begin to attach a file to one "+e.Label+", or go on with one that is half there", "FileHead", nil, object{"200": answer("Where its bytes go on", ref("Object")), "201": answer("A new file", ref("Object"))}),
 		},
 		one + "/merge": {
 			"parameters": []object{parameter("ID")},
@@ -290,6 +299,8 @@ func sharedParameters() object {
 		"Sort":        in("query", "sort", "Fields, a minus before those that descend: -close_date,name", text),
 		"Limit":       in("query", "limit", "Most items", object{"type": "integer", "minimum": 1}),
 		"Cursor":      in("query", "cursor", "next of the page before", text),
+		"Offset":      in("query", "offset", "Records left out before the first; a cursor is quicker", object{"type": "integer", "minimum": 1}),
+		"Each":        in("query", "each", "A choice field: the first records with each of its values, limit of each, and no more pages", text),
 		"Fields":      in("query", "fields", "Fields to show: name,stage; all that have a value by default", text),
 		"Expand":      in("query", "expand", "Links to show with a title: account,owner or *", text),
 		"Wait":        in("query", "wait", "decided: answer when the master has decided", object{"const": "decided"}),
@@ -338,10 +349,14 @@ func fixedSchemas() object {
 		"Transfer":  object{"type": "object", "additionalProperties": false, "properties": object{"to": text}},
 		"WanChange": object{"type": "object", "required": []string{"action"}, "additionalProperties": false, "properties": object{"action": object{"enum": []string{"cut", "heal"}}, "site": text}},
 		"Rule": object{"type": "object", "required": []string{"entity", "expression"}, "additionalProperties": false, "properties": object{
-			"name": text, "entity": text, "kind": object{"enum": []string{"validation", "required", "move", "default", "computed"}}, "field": text, "expression": text, "message": text}},
+			"name": text, "entity": text, "kind": object{"enum": []string{"validation", "required", "move", "default", "computed"}}, "field": text, "expression": text, "message": text,
+			"record": object{"type": "string", "format": "uuid", "description": "the only record to try it on"}, "last": object{"type": "integer", "minimum": 0, "maximum": 1000, "description": "how many of the newest records to try it on; 0: all"}}},
 		"RulePage": object{"type": "object", "required": []string{"name"}, "additionalProperties": false, "properties": object{"name": text, "cursor": text}},
 		"Object":   object{"type": "object"},
 		"Import":   importSchema(),
+		"Fixes": object{"type": "object", "required": []string{"cells"}, "additionalProperties": false, "properties": object{"cells": object{"type": "array", "items": object{
+			"type": "object", "required": []string{"line", "column", "cell"}, "additionalProperties": false, "properties": object{
+				"line": integer, "column": object{"type": "string", "description": "its header"}, "cell": text}}}}},
 		"Merge": object{"type": "object", "required": []string{"into"}, "additionalProperties": false, "properties": object{
 			"into": object{"type": "string", "format": "uuid", "description": "the record that stays"},
 			"take": object{"type": "array", "items": text, "description": "fields whose value it takes from the other; what it lacks it takes anyway"}}},
@@ -361,7 +376,9 @@ func fixedSchemas() object {
 	}
 	maps.Copy(out, customerSchemas())
 	maps.Copy(out, deskSchemas())
+	maps.Copy(out, operatorSchemas())
 	maps.Copy(out, watchSchemas())
+	maps.Copy(out, placementSchemas())
 	maps.Copy(out, signInSchemas())
 	maps.Copy(out, personSchemas())
 	return out
@@ -382,14 +399,15 @@ var fixedOps = slices.Concat([]fixedOp{
 	{method: "get", path: "/api/v1/schema", id: "schema", summary: "The live schema"},
 	{method: "post", path: "/api/v1/schema", id: "design", summary: "Make or change entities and fields, at a master", body: "Design", params: [][2]string{{"dry_run", "true: only say what would change"}}},
 	{method: "post", path: "/api/v1/mutations", id: "mutate", summary: "Edit any number of records at once, all or nothing", body: "Mutation"},
+	{method: "post", path: "/api/v1/mutations/try", id: "try", summary: "What such an edit would make of the records, totals and all, or why it is refused; changes nothing", body: "Mutation"},
 	{method: "post", path: "/api/v1/rules/test", id: "test_rule", summary: "How many records of this node a rule would find broken; changes nothing", body: "Rule"},
 	{method: "post", path: "/api/v1/rules/apply", id: "apply_rule", summary: "Bring the next records to what a rule computes for them", body: "RulePage"},
-	{method: "get", path: "/api/v1/reports", id: "report", summary: "Group, count and add up records", params: [][2]string{{"entity", "Whose records"}, {"group", "account.name, order_date:month"}, {"measure", "count, sum(amount) as total"}, {"filter", "Condition"}, {"sort", "Columns"}, {"limit", "Most rows"}, {"expand", "* to show links with a title"}, {"currency", "Show all amounts in it, such as EUR, or own for the organisation's"}, {"rate_date", "Path to the day whose exchange rate counts"}}},
+	{method: "get", path: "/api/v1/reports", id: "report", summary: "Group, count and add up records", params: [][2]string{{"entity", "Whose records"}, {"group", "account.name, order_date:month"}, {"measure", "count, sum(amount) as total"}, {"filter", "Condition"}, {"period", "close_date:this_month"}, {"sort", "Columns"}, {"limit", "Most rows"}, {"expand", "* to show links with a title"}, {"currency", "Show all amounts in it, such as EUR, or own for the organisation's"}, {"rate_date", "Path to the day whose exchange rate counts"}}},
 	{method: "get", path: "/api/v1/search", id: "search", summary: "Find records by words or a telephone number", params: [][2]string{{"q", "Words"}, {"entity", "Within these entities"}, {"limit", "Most items"}}},
 	{method: "get", path: "/api/v1/duplicates", id: "duplicates", summary: "Pairs of records that may stand for the same, the likeliest first", params: [][2]string{{"entity", "account, contact or lead"}, {"limit", "Most pairs"}}},
 	{method: "get", path: "/api/v1/agenda", id: "agenda", summary: "Tasks, reminders, and cases to answer and solve, the earliest first", params: [][2]string{{"user", "Of this user: e-mail address or id"}, {"queue", "Of this queue: name or id"}, {"days", "How far ahead, 7 by default"}}},
 	{method: "get", path: "/api/v1/attention", id: "list_attention", summary: "Conflicts, parked and rejected edits, and duplicates, newest first", params: [][2]string{{"status", "open (default), resolved, dismissed or all"}, {"kind", "conflict, parked, rejected or duplicate"}, {"record", "About this record"}, {"limit", "Most items"}, {"cursor", "next of the page before"}}},
-	{method: "get", path: "/api/v1/export", id: "export", summary: "Records as a file", params: [][2]string{{"entity", "Whose records"}, {"format", "csv (default), xlsx, jsonl, vcard, vcard3 or ical"}, {"fields", "Columns; all that an import may write by default"}, {"filter", "Condition"}, {"sort", "Fields"}, {"raw", "true: texts of a CSV file that a spreadsheet would take for formulas are not guarded"}, {"zone", "Time zone of a calendar"}, {"reveal", "true: with what is sealed, where your role lets you; the header Tradepost-Reason says why"}}},
+	{method: "get", path: "/api/v1/export", id: "export", summary: "Records as a file", params: [][2]string{{"entity", "Whose records"}, {"format", "csv (default), xlsx, jsonl, vcard, vcard3 or ical"}, {"fields", "Columns; all that an import may write by default"}, {"filter", "Condition"}, {"sort", "Fields"}, {"titles", "true: csv and xlsx have a column beside each link with what people call the record"}, {"raw", "true: texts of a CSV file that a spreadsheet would take for formulas are not guarded"}, {"zone", "Time zone of a calendar"}, {"reveal", "true: with what is sealed, where your role lets you; the header Tradepost-Reason says why"}}},
 	{method: "get", path: "/api/v1/attention/{id}", id: "get_attention", summary: "One item of the attention list"},
 	{method: "post", path: "/api/v1/attention/{id}/resolve", id: "resolve", summary: "Take the losing value, keep the other, apply a refused edit, or dismiss", body: "Resolution"},
 	{method: "get", path: "/api/v1/changes", id: "changes", summary: "Changes as they happen, as server-sent events: ready, change, reload", params: [][2]string{{"entity", "Of these entities"}}},
@@ -407,13 +425,18 @@ var fixedOps = slices.Concat([]fixedOp{
 	{method: "get", path: "/api/v1/jobs/{id}", id: "get_job", summary: "How far an import is", params: [][2]string{{"timeout", "How long to wait for its end, as 5s; not at all by default"}}},
 	{method: "delete", path: "/api/v1/jobs/{id}", id: "remove_job", summary: "Forget an import that does not run; its records stay", status: http.StatusNoContent},
 	{method: "post", path: "/api/v1/jobs/{id}/survey", id: "survey", summary: "Read the file and say what would go where", body: "Import"},
+	{method: "post", path: "/api/v1/jobs/{id}/preview", id: "preview_job", summary: "Say what the first rows of the file would come to", body: "Import"},
+	{method: "get", path: "/api/v1/jobs/{id}/cells", id: "wrong_cells", summary: "The rows that failed, or would, with what is wrong in which cells", params: [][2]string{{"from", "The first to show, counted from 1"}, {"limit", "How many at most, from 1 to 500"}}},
+	{method: "put", path: "/api/v1/jobs/{id}/cells", id: "fix_cells", summary: "Correct cells of a file that is not imported yet", body: "Fixes"},
 	{method: "post", path: "/api/v1/jobs/{id}/start", id: "start_job", summary: "Import the file, or only count what would be done", body: "Import", status: http.StatusAccepted},
 	{method: "post", path: "/api/v1/jobs/{id}/cancel", id: "cancel_job", summary: "Stop an import; what it did stays", status: http.StatusAccepted},
 	{method: "post", path: "/api/v1/jobs/{id}/resume", id: "resume_job", summary: "Continue an import that was stopped", status: http.StatusAccepted},
 	{method: "post", path: "/api/v1/jobs/{id}/undo", id: "undo_job", summary: "Take back what an import did", status: http.StatusAccepted},
 	{method: "get", path: "/api/v1/jobs/{id}/failed", id: "failed_rows", summary: "The rows that failed, with the reasons, as CSV"},
 	{method: "get", path: "/api/v1/check", id: "check", summary: "Check the stored files"},
-	{method: "get", path: "/api/v1/backup", id: "backup", summary: "A backup of the masters' data, as a file"},
+	{method: "get", path: "/api/v1/backup/schedule", id: "backup_schedule", summary: "When this master backs up, where to, and how that goes"},
+	{method: "post", path: "/api/v1/backup/run", id: "run_backup", summary: "Make a backup in the target now", status: http.StatusCreated},
+	{method: "get", path: "/api/v1/backup", id: "backup", summary: "A snapshot of the masters' data, as a file"},
 	{method: "post", path: "/api/v1/backup", id: "announce_backup", summary: "Tell the cluster that a backup is safe", body: "Object", status: http.StatusNoContent},
 	{method: "get", path: "/api/v1/raft/peers", id: "peers", summary: "The servers of Raft"},
 	{method: "delete", path: "/api/v1/raft/peers/{id}", id: "remove_peer", summary: "Remove a server from Raft", status: http.StatusNoContent},
@@ -425,7 +448,7 @@ var fixedOps = slices.Concat([]fixedOp{
 	{method: "delete", path: "/api/v1/contact/{id}/token", id: "end_customer_token", summary: "End the token by which this node knows a customer", status: http.StatusNoContent},
 	{method: "get", path: "/api/v1/wan", id: "wan", summary: "The simulated WAN"},
 	{method: "post", path: "/api/v1/wan", id: "change_wan", summary: "Cut or heal the simulated WAN", body: "WanChange", status: http.StatusNoContent},
-}, deskOps, watchOps, signInOps, personOps)
+}, deskOps, discoveryOps, operatorOps, watchOps, placementOps, probeOps, signInOps, personOps)
 
 // reserved are the fixed paths: an entity does not get a path of theirs.
 var reserved = func() object {

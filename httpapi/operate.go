@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -46,7 +47,12 @@ type NodeText struct {
 	RTTMillis float64    `json:"rtt_ms,omitempty"`   // from here; absent: unmeasured
 	Since     *time.Time `json:"since,omitempty"`    // when State last changed, by this node's clock
 
+	ServiceText
+
 	HeardSeconds *float64   `json:"heard_seconds,omitempty"` // since the last sign of life that reached this node, through whomever; absent: none did
+	Vitals       *Vitals    `json:"vitals,omitempty"`        // what it said of itself last
+	ToldSeconds  *float64   `json:"told_seconds,omitempty"`  // since it said so
+	Silent       bool       `json:"silent,omitempty"`        // nothing was heard for longer than it would take if its line were up
 	Frozen       string     `json:"frozen,omitempty"`        // why the masters refuse its edits; only masters tell
 	FrozenSince  *time.Time `json:"frozen_since,omitempty"`
 	Thawed       *time.Time `json:"thawed,omitempty"` // since when a thaw waits for one of its disks
@@ -83,17 +89,25 @@ func nodeText(rec *crm.Record, live []Member, now time.Time) NodeText {
 	text := func(f crm.FieldID) string { return rec.Value(f).String() }
 	n := NodeText{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
 		Status: text(crm.NodeStatus), City: text(crm.NodeCity), Sync: text(crm.NodeSync), HTTP: text(crm.NodeHTTP), Raft: text(crm.NodeRaft), Protocol: uint16(rec.Value(crm.NodeProtocol).Int())}
+	n.ServiceText = serviceText(discovery.NodeOf(rec))
 	for _, m := range live {
 		if m.Node == n.Node {
 			n.State, n.RTTMillis, n.Frozen = m.State, milliseconds(m.RTT), m.Frozen
 			n.Since, n.FrozenSince, n.Thawed = known(m.Since), known(m.FrozenSince), known(m.Thawed)
-			if !m.Heard.IsZero() {
-				ago := max(0, now.Sub(m.Heard).Seconds())
-				n.HeardSeconds = &ago
-			}
+			n.HeardSeconds, n.ToldSeconds = since(m.Heard, now), since(m.Told, now)
+			n.Vitals, n.Silent = m.Vitals, m.Silent
 		}
 	}
 	return n
+}
+
+// since returns the seconds from t to now, nil if t is unknown.
+func since(t, now time.Time) *float64 {
+	if t.IsZero() {
+		return nil
+	}
+	ago := max(0, now.Sub(t).Seconds())
+	return &ago
 }
 
 func known(t time.Time) *time.Time {

@@ -20,7 +20,10 @@ func TestOperate_Elsewhere(t *testing.T) {
 		s.run(t, scenario{name: line, method: method, path: "/api/v1/" + path, status: 404, code: "not_found", want: []string{"ask "}})
 	}
 	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`{"site":"Lisbon"}`}})
-	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"Lisbon"`}, notWant: []string{"state"}})
+	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"Lisbon"`}})
+	if nodes, err := s.client.Nodes(t.Context()); err != nil || nodes[0].State != "" {
+		t.Errorf("without gossip: %+v, %v", nodes, err)
+	}
 }
 
 // powers are what a node can do, written down as it is done.

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/egress"
+	"github.com/tradepost-crm/tradepost/web"
 )
 
 // The pages are plain, for a node must let people in before any program of theirs is there.
@@ -31,6 +32,7 @@ func (s *Server) pages() []route {
 	app := []route{
 		{method: "GET", path: "/{$}", open: true, handle: toApp},
 		{method: "GET", path: "/app/{file...}", open: true, handle: s.app},
+		{method: "GET", path: "/portal/{page...}", open: true, handle: s.portal},
 	}
 	if s.cfg.App == nil {
 		app = nil
@@ -50,14 +52,29 @@ func (s *Server) pages() []route {
 
 func (s *Server) page(name string) handler {
 	return func(w http.ResponseWriter, r *http.Request, _ Caller) error {
+		chosen := "" // in the app
+		if c, err := r.Cookie("language"); err == nil {
+			chosen = c.Value
+		}
+		data := struct {
+			*web.Texts
+			Providers any
+			Next      string
+			Failed    bool
+		}{web.SignIn(languages(r, chosen)...), s.cfg.Gate.Providers(), next(r.URL.Query().Get("next")), r.URL.Query().Get("failed") != ""}
 		var b bytes.Buffer
-		if err := pageTemplates.ExecuteTemplate(&b, name, map[string]any{"Providers": s.cfg.Gate.Providers(), "Next": next(r.URL.Query().Get("next")), "Failed": r.URL.Query().Get("failed") != ""}); err != nil {
+		if err := pageTemplates.ExecuteTemplate(&b, name, data); err != nil {
 			return err
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Write(b.Bytes())
 		return nil
 	}
+}
+
+// languages returns those that somebody reads, the best first: the chosen one, then the browser's.
+func languages(r *http.Request, chosen string) []string {
+	return append([]string{chosen}, strings.FieldsFunc(r.Header.Get("Accept-Language"), func(c rune) bool { return c == ',' || c == ' ' || c == ';' })...)
 }
 
 // next returns the path where somebody wants to go when he is signed in. It leads to no other site.

@@ -60,11 +60,15 @@ type Forgotten struct {
 
 // mayForget refuses who may not make erasures: what he sees of a person does not matter then.
 func mayForget(rd *store.Reader) error {
-	ok, err := rd.May(access.Create, &crm.Record{Entity: crm.EntityErasure, Territory: crm.Shared})
+	ok, err := mayErase(rd)
 	if !ok && err == nil {
 		err = &crm.Error{Code: crm.CodeForbidden, Item: "person", Message: "this is for the data protection officer, whose role may make erasures"}
 	}
 	return err
+}
+
+func mayErase(rd *store.Reader) (bool, error) {
+	return rd.May(access.Create, &crm.Record{Entity: crm.EntityErasure, Territory: crm.Shared})
 }
 
 func recordsOf(rd *store.Reader) privacy.Records {

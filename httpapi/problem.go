@@ -11,9 +11,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/egress"
+	"github.com/tradepost-crm/tradepost/mail"
+	"github.com/tradepost-crm/tradepost/rollout"
 	"github.com/tradepost-crm/tradepost/seal"
 	"github.com/tradepost-crm/tradepost/signin"
 )
@@ -41,6 +44,10 @@ var statuses = map[crm.Code]int{
 	crm.CodeTransition:      http.StatusConflict,
 	crm.CodeApproval:        http.StatusConflict,
 	crm.CodeRule:            http.StatusUnprocessableEntity,
+	rollout.CodeEdited:      http.StatusConflict,
+	rollout.CodeStale:       http.StatusConflict,
+	rollout.CodeUnsafe:      http.StatusConflict,
+	rollout.CodeBusy:        http.StatusConflict,
 	crm.CodeGuard:           http.StatusConflict,
 	crm.CodeDependsOn:       http.StatusConflict,
 	crm.CodeTerritory:       http.StatusForbidden,
@@ -69,6 +76,8 @@ var statuses = map[crm.Code]int{
 	crm.CodeLeaseOver:       http.StatusServiceUnavailable,
 	crm.CodeLeaseLocked:     http.StatusServiceUnavailable,
 	audit.CodeUnavailable:   http.StatusServiceUnavailable,
+	CodeNotServing:          http.StatusServiceUnavailable,
+	CodeRestarting:          http.StatusServiceUnavailable,
 	CodeStepUp:              http.StatusForbidden,
 	CodeTooMuch:             http.StatusTooManyRequests,
 	seal.CodeNoKeys:         http.StatusServiceUnavailable,
@@ -82,6 +91,9 @@ var statuses = map[crm.Code]int{
 	signin.CodeTooMany:      http.StatusTooManyRequests,
 	datafile.CodeFileType:   http.StatusUnsupportedMediaType,
 	egress.CodeRefused:      http.StatusBadGateway,
+	mail.CodeRefused:        http.StatusBadGateway,
+	backup.CodeTarget:       http.StatusServiceUnavailable,
+	mail.CodeUnavailable:    http.StatusServiceUnavailable,
 	"site_has_replica":      http.StatusConflict, // package master's, which is not imported for a word
 }
 
@@ -90,6 +102,7 @@ var retryAfter = map[crm.Code]string{
 	crm.CodeUnavailable: "2",
 	crm.CodeNoLeader:    "2",
 	crm.CodeStale:       "1",
+	CodeRestarting:      "1",
 	crm.CodeLocked:      "5",
 	crm.CodeLeaseOver:   "60",
 	crm.CodeLeaseLocked: "60",
@@ -165,8 +178,11 @@ func (s *Server) fail(w *recorder, r *http.Request, err error) {
 	w.status, w.look.entry.Outcome = 0, string(p.Code)
 	p.RequestID = w.Header().Get(headerRequestID)
 	if p.Status == http.StatusInternalServerError {
-		s.log.Error("request failed", slog.String("request_id", p.RequestID), slog.String("method", r.Method),
+		s.log.ErrorContext(r.Context(), "request failed", slog.String("request_id", p.RequestID), slog.String("method", r.Method),
 			slog.String("path", r.URL.Path), slog.Any("error", err))
+	}
+	if p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden {
+		s.metrics.denied.WithLabelValues(string(p.Code)).Inc()
 	}
 	h := w.Header()
 	for _, name := range []string{"Etag", "Location", "Content-Length"} {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -97,9 +98,9 @@ func viewOf(rd *store.Reader, e *crm.Entity, q params) (*view, error) {
 	return v, nil
 }
 
-// list answers GET /api/v1/{entity}?view=&filter=&sort=&limit=&cursor=&fields=&expand=.
+// list answers GET /api/v1/{entity}?view=&filter=&sort=&limit=&cursor=&offset=&each=&fields=&expand=.
 func (s *Server) list(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	asked, err := readParams(r, "view", "filter", "sort", "limit", "cursor", "fields", "expand")
+	asked, err := readParams(r, "view", "filter", "sort", "limit", "cursor", "offset", "each", "fields", "expand")
 	if err != nil {
 		return err
 	}
@@ -126,6 +127,15 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request, caller Caller) err
 		if err != nil {
 			return 0, err
 		}
+		if by := q.text("each"); by != "" {
+			found, err := listEach(rd, l, by, q.text("filter"), s.find(&sealed))
+			if err != nil {
+				return 0, err
+			}
+			appendItems(p, e, found.Records, v)
+			p.body = append(p.body, '}')
+			return found.Scanned, v.err
+		}
 		found, err := rd.List(l)
 		if err != nil {
 			return 0, err
@@ -143,29 +153,63 @@ func listOf(schema *crm.Schema, e *crm.Entity, q params, find query.Finder) (que
 	if l.Sort, err = query.ParseSort(e, q.text("sort")); err != nil {
 		return l, under("sort", err)
 	}
+	if l.Offset, err = q.limit("offset", math.MaxInt32); err != nil {
+		return l, err
+	}
 	l.Limit, err = q.limit("limit", query.MaxLimit)
 	return l, err
+}
+
+// listEach returns the first records with each value of a choice field, and with none: what a board
+// shows at first.
+func listEach(rd *store.Reader, l query.List, by, filter string, find query.Finder) (all store.Page, err error) {
+	f := l.Entity.Field(by)
+	if f == nil || f.Kind != crm.Choice {
+		return all, invalid("each", "%q is no choice field of %s", short(by), l.Entity.Name)
+	}
+	conditions := []string{by + " == null"}
+	for _, o := range f.Options {
+		conditions = append(conditions, by+" == "+strconv.Quote(o.Value))
+	}
+	for _, condition := range conditions {
+		if filter != "" {
+			condition = "(" + filter + ") && " + condition
+		}
+		if l.Where, err = query.ParseSealed(rd.Schema(), l.Entity, condition, find); err != nil {
+			return all, under("filter", err)
+		}
+		found, err := rd.List(l)
+		if err != nil {
+			return all, err
+		}
+		all.Records, all.Scanned = append(all.Records, found.Records...), all.Scanned+found.Scanned
+	}
+	return all, nil
+}
+
+func appendItems(p *page, e *crm.Entity, records []*crm.Record, v *view) {
+	p.body = append(p.body, `{"items":[`...)
+	for i, rec := range records {
+		if i > 0 {
+			p.body = append(p.body, ',')
+		}
+		p.body = appendRecord(p.body, e, rec, v)
+	}
+	p.body = append(p.body, ']')
 }
 
 // appendList writes a page of a list. The count is there where it costs nothing:
 // of a whole entity, and of a list that fits one page.
 func appendList(rd *store.Reader, p *page, l query.List, found store.Page, v *view) error {
-	p.body = append(p.body, `{"items":[`...)
-	for i, rec := range found.Records {
-		if i > 0 {
-			p.body = append(p.body, ',')
-		}
-		p.body = appendRecord(p.body, l.Entity, rec, v)
-	}
-	p.body = append(p.body, ']')
+	appendItems(p, l.Entity, found.Records, v)
 	if found.Next != "" {
 		p.body = append(p.body, `,"next":`...)
 		p.body = appendString(p.body, found.Next)
 	}
 	count := -1
 	switch {
-	case found.Next == "" && l.Cursor == "":
-		count = len(found.Records)
+	case found.Next == "" && l.Cursor == "" && (l.Offset == 0 || len(found.Records) > 0):
+		count = l.Offset + len(found.Records)
 	case l.Where == nil && rd.Whole(l.Entity.ID):
 		n, err := rd.Count(l.Entity.ID)
 		if err != nil {

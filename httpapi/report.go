@@ -1,12 +1,15 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -19,9 +22,11 @@ const maxReportRows = 10_000
 type ReportText struct {
 	Columns []ColumnText        `json:"columns"`
 	Rows    [][]json.RawMessage `json:"rows"`
-	Totals  []json.RawMessage   `json:"totals"`  // by column; null for groups
-	Scanned int                 `json:"scanned"` // records looked at
-	Mixed   int                 `json:"mixed"`   // records left out because their amounts are of different currencies
+	Totals  []json.RawMessage   `json:"totals"`           // by column; null for groups
+	Scanned int                 `json:"scanned"`          // records looked at
+	Mixed   int                 `json:"mixed"`            // records left out because their amounts are of different currencies
+	Filter  string              `json:"filter,omitempty"` // of the records that count, with the period
+	Before  []json.RawMessage   `json:"before,omitempty"` // totals of the period before, if there is one and nothing is grouped
 
 	RateDate string        `json:"rate_date,omitempty"` // of amounts in one currency: the path to the day whose rate counts
 	Unrated  []UnratedText `json:"unrated,omitempty"`   // records left out because there is no exchange rate for their amounts
@@ -42,60 +47,148 @@ type ColumnText struct {
 	Bucket string `json:"bucket,omitempty"` // day, week, month, quarter or year
 }
 
-// report answers GET /api/v1/reports?entity=&group=&measure=&filter=&sort=&limit=&expand=&currency=&rate_date=.
+// reportParams are those of a report; each but expand is a field of a [Summary].
+var reportParams = []string{"entity", "group", "measure", "filter", "period", "sort", "limit", "expand", "currency", "rate_date"}
+
+// report answers GET /api/v1/reports?entity=&group=&measure=&filter=&period=&sort=&limit=&expand=&currency=&rate_date=.
 // With expand=* the links it groups by are shown with a title, as in records.
 func (s *Server) report(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	q, err := readParams(r, "entity", "group", "measure", "filter", "sort", "limit", "expand", "currency", "rate_date")
+	q, err := readParams(r, reportParams...)
 	if err != nil {
 		return err
 	}
-	limit, err := q.limit("limit", maxReportRows)
+	asked, err := summaryOf(q)
 	if err != nil {
 		return err
 	}
-	if limit == 0 {
-		limit = maxReportRows
-	}
-	if q.text("entity") == "" {
-		return invalid("entity", "name the entity whose records are counted")
-	}
-	if expand := q.text("expand"); expand != "" && expand != "*" {
-		return invalid("expand", "%q is not *: a report shows all its links with a title, or none", short(expand))
-	}
-	if q.text("rate_date") != "" && q.text("currency") == "" {
-		return invalid("rate_date", "name the currency that amounts are to be shown in")
-	}
-	return caller.while(r.Context(), func(ctx context.Context) error { return s.reported(ctx, w, r, caller, q, limit) })
-}
-
-func (s *Server) reported(ctx context.Context, w http.ResponseWriter, r *http.Request, caller Caller, q params, limit int) error {
-	return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
-		e, err := entityOf(rd.Schema(), q.text("entity"))
-		if err != nil {
-			return 0, err
-		}
-		def, err := report.Parse(rd.Schema(), e, q.text("group"), q.text("measure"), q.text("filter"), q.text("sort"), limit)
-		if err != nil {
-			return 0, err
-		}
-		if currency := q.text("currency"); currency != "" {
-			if err := def.Convert(rd.Schema(), currency, q.text("rate_date")); err != nil {
+	return caller.while(r.Context(), func(ctx context.Context) error {
+		return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
+			done, err := s.summarise(ctx, rd, caller.Actor, asked)
+			if err != nil {
 				return 0, err
 			}
-		}
-		result, err := s.columns.Run(ctx, rd, def)
-		if err != nil {
-			return 0, err
-		}
-		v := &view{rd: rd, every: q.text("expand") == "*"}
-		p.body = appendResult(p.body, result, def, v)
-		return result.Scanned, v.err
+			v := &view{rd: rd, every: asked.Titles}
+			p.body = done.append(p.body, v)
+			return done.Scanned, v.err
+		})
 	})
 }
 
-// appendResult writes a ReportText, with its links as v shows them.
-func appendResult(dst []byte, result *report.Result, def *report.Report, v *view) []byte {
-	groups := def.Groups
+func summaryOf(q params) (Summary, error) {
+	out := Summary{Entity: q.text("entity"), Group: q.text("group"), Measure: q.text("measure"), Filter: q.text("filter"), Period: q.text("period"), Sort: q.text("sort"),
+		Titles: q.text("expand") == "*", Currency: q.text("currency"), RateDate: q.text("rate_date")}
+	var err error
+	if out.Limit, err = q.limit("limit", maxReportRows); err != nil {
+		return out, err
+	}
+	if expand := q.text("expand"); expand != "" && expand != "*" {
+		return out, invalid("expand", "%q is not *: a report shows all its links with a title, or none", short(expand))
+	}
+	return out, nil
+}
+
+// A summary is a report that was computed.
+type summary struct {
+	*report.Result
+	def    *report.Report
+	filter string      // with the period
+	before []crm.Value // totals of the period before, if there is one and nothing is grouped
+}
+
+// reportTexts are the parameters whose texts package report reads, by what it says it did.
+var reportTexts = map[string]string{"parse groups": "group", "parse measures": "measure", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
+
+// parse reads a report as the actor may have it, and the filter of the period before.
+func (s *Server) parse(rd *store.Reader, actor string, q Summary) (out summary, before string, err error) {
+	if q.Entity == "" {
+		return out, "", invalid("entity", "name the entity whose records are counted")
+	}
+	if q.RateDate != "" && q.Currency == "" {
+		return out, "", invalid("rate_date", "name the currency that amounts are to be shown in")
+	}
+	e, err := entityOf(rd.Schema(), q.Entity)
+	if err != nil {
+		return out, "", err
+	}
+	if _, err := query.Parse(rd.Schema(), e, q.Filter); err != nil {
+		return out, "", under("filter", err) // at the column that its author counts
+	}
+	zone, err := zoneOf(rd, actor)
+	if err != nil {
+		return out, "", err
+	}
+	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, s.now().In(zone))
+	if err != nil {
+		return out, "", atParam(err)
+	}
+	out.filter = report.Both(q.Filter, period.Now)
+	if out.def, err = report.Parse(rd.Schema(), e, q.Group, q.Measure, out.filter, q.Sort, cmp.Or(q.Limit, maxReportRows)); err != nil {
+		return out, "", atParam(err)
+	}
+	if q.Currency != "" {
+		if err := out.def.Convert(rd.Schema(), q.Currency, q.RateDate); err != nil {
+			return out, "", atParam(err)
+		}
+	}
+	if period.Before == "" || len(out.def.Groups) > 0 {
+		return out, "", nil
+	}
+	return out, report.Both(q.Filter, period.Before), nil
+}
+
+// atParam puts the parameter before the place that an error of package report names.
+func atParam(err error) error {
+	if param := reportTexts[personal(err).Op]; param != "" {
+		return under(param, err)
+	}
+	return err
+}
+
+// zoneOf returns the time zone of a user, UTC if it is not known.
+func zoneOf(rd *store.Reader, actor string) (*time.Location, error) {
+	e := rd.Schema().Entity("user")
+	if e == nil || e.Field("email") == nil || e.Field("time_zone") == nil {
+		return time.UTC, nil
+	}
+	id, ok, err := rd.Lookup(e, e.Field("email"), crm.TextValue(actor))
+	if !ok || err != nil {
+		return time.UTC, err
+	}
+	rec, err := rd.Record(e.ID, id)
+	if rec == nil || err != nil {
+		return time.UTC, err
+	}
+	zone, err := time.LoadLocation(rec.Value(e.Field("time_zone").ID).Str())
+	if err != nil {
+		return time.UTC, nil
+	}
+	return zone, nil
+}
+
+// summarise computes a report from what the actor sees.
+func (s *Server) summarise(ctx context.Context, rd *store.Reader, actor string, q Summary) (summary, error) {
+	out, before, err := s.parse(rd, actor, q)
+	if err != nil {
+		return out, err
+	}
+	if out.Result, err = s.columns.Run(ctx, rd, out.def); err != nil || before == "" {
+		return out, err
+	}
+	past := *out.def
+	if past.Where, err = query.Parse(rd.Schema(), past.Entity, before); err != nil {
+		return out, err
+	}
+	result, err := s.columns.Run(ctx, rd, &past)
+	if err != nil {
+		return out, err
+	}
+	out.before = result.Totals
+	return out, nil
+}
+
+// append writes a ReportText, with its links as v shows them.
+func (result summary) append(dst []byte, v *view) []byte {
+	groups := result.def.Groups
 	columns := make([]ColumnText, 0, len(result.Columns))
 	for _, c := range result.Columns {
 		text := ColumnText{Name: c.Name, Kind: c.Kind.String()}
@@ -119,8 +212,14 @@ func appendResult(dst []byte, result *report.Result, def *report.Report, v *view
 	dst = appendRow(append(dst, `],"totals":`...), result.Totals, groups, v)
 	dst = strconv.AppendInt(append(dst, `,"scanned":`...), int64(result.Scanned), 10)
 	dst = strconv.AppendInt(append(dst, `,"mixed":`...), int64(result.Mixed), 10)
-	if def.In != nil {
-		dst = appendString(append(dst, `,"rate_date":`...), def.In.Date.String())
+	if result.filter != "" {
+		dst = appendString(append(dst, `,"filter":`...), result.filter)
+	}
+	if result.before != nil {
+		dst = appendRow(append(dst, `,"before":`...), result.before, groups, v)
+	}
+	if in := result.def.In; in != nil {
+		dst = appendString(append(dst, `,"rate_date":`...), in.Date.String())
 		dst = appendUnrated(dst, result.Unrated)
 	}
 	return append(dst, '}')

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"iter"
 	"net/http"
 	"slices"
 
@@ -22,6 +23,9 @@ type RuleText struct {
 	Field      string `json:"field,omitempty"`
 	Expression string `json:"expression"`
 	Message    string `json:"message,omitempty"`
+
+	Record string `json:"record,omitempty"` // id of the only record to try it on
+	Last   int    `json:"last,omitempty"`   // how many of the newest records to try it on, at most 1000; 0: all
 }
 
 // A RuleTrial says what a rule would mean for the records that this node has.
@@ -41,7 +45,7 @@ type RuleExample struct {
 // testRule answers POST /api/v1/rules/test with a RuleText. Nothing is changed.
 func (s *Server) testRule(w http.ResponseWriter, r *http.Request, caller Caller) error {
 	t := RuleText{Kind: string(crm.RuleValidation)}
-	if err := readShape(w, r, shape{"name": &t.Name, "entity": &t.Entity, "kind": &t.Kind, "field": &t.Field, "expression": &t.Expression, "message": &t.Message}); err != nil {
+	if err := readShape(w, r, shape{"name": &t.Name, "entity": &t.Entity, "kind": &t.Kind, "field": &t.Field, "expression": &t.Expression, "message": &t.Message, "record": &t.Record, "last": &t.Last}); err != nil {
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
@@ -63,7 +67,7 @@ func (t RuleText) try(ctx context.Context, rd *store.Reader) (RuleTrial, error) 
 	if err != nil {
 		return out, err
 	}
-	for rec, err := range rd.Scan(trial.Entity()) {
+	for rec, err := range t.records(rd, trial.Entity()) {
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -83,6 +87,42 @@ func (t RuleText) try(ctx context.Context, rd *store.Reader) (RuleTrial, error) 
 		}
 	}
 	return out, nil
+}
+
+// records yields those to try the rule on.
+func (t RuleText) records(rd *store.Reader, e *crm.Entity) iter.Seq2[*crm.Record, error] {
+	if t.Record == "" && t.Last == 0 {
+		return rd.Scan(e)
+	}
+	return func(yield func(*crm.Record, error) bool) {
+		if t.Record != "" {
+			id, err := crm.ParseRecordID(t.Record)
+			if err != nil {
+				yield(nil, invalid("record", "%q is no id", short(t.Record)))
+				return
+			}
+			rec, err := rd.Record(e.ID, id)
+			if err == nil && (rec == nil || rec.Deleted) {
+				err = &crm.Error{Code: crm.CodeNotFound, Item: e.Name + "/" + t.Record, Message: "there is no such record"}
+			}
+			yield(rec, err)
+			return
+		}
+		if t.Last < 0 || t.Last > query.MaxLimit {
+			yield(nil, invalid("last", "want 1 to %d", query.MaxLimit))
+			return
+		}
+		page, err := rd.List(query.List{Entity: e, Sort: []query.Key{{Field: e.FieldByID(crm.FieldIDField), Desc: true}}, Limit: t.Last})
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		for _, rec := range page.Records {
+			if !yield(rec, nil) {
+				return
+			}
+		}
+	}
 }
 
 // appliedPage is how many records a request looks at that applies a rule.

@@ -18,13 +18,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/keyring"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // Limits of the server.
@@ -45,16 +44,18 @@ type Server struct {
 	mux     *http.ServeMux
 	origin  *http.CrossOriginProtection
 	metrics *metrics
-	columns *store.Columns         // of reports
-	other   [5]prometheus.Observer // of requests that no route takes
+	columns *store.Columns // of reports
 
 	requestPrefix string
 	requests      atomic.Uint64
 	strangers     strangers
 	guard         *guard
 	loads         *loads
+	serving       *Serving
 	openapi       atomic.Pointer[document]
 	schema        atomic.Pointer[document]
+
+	links chan linkAsked // letters that are to be written
 
 	stopping chan struct{} // closed when Run ends, so that streams end too
 	stopOnce sync.Once
@@ -84,15 +85,18 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, now: cfg.Now, mux: http.NewServeMux(), origin: http.NewCrossOriginProtection(), metrics: m,
-		columns: store.NewColumns(cfg.ReportMemory), other: m.classes("other", "other", cfg.Role), requestPrefix: requestPrefix(cfg.Rand), stopping: make(chan struct{})}
+		columns: store.NewColumns(cfg.ReportMemory), requestPrefix: requestPrefix(cfg.Rand), links: make(chan linkAsked, maxLinksAsked), stopping: make(chan struct{})}
 	if s.guard, err = s.newGuard(); err != nil {
+		return nil, fmt.Errorf("httpapi: metrics: %w", err)
+	}
+	if s.serving, err = newServing(cfg.Registry); err != nil {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
 	if s.loads, err = newLoads(cfg.Load, cfg.Registry); err != nil {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
-	for _, r := range slices.Concat(s.routes(), s.pages()) {
-		s.mux.Handle(r.method+" "+r.path, s.wrap(r))
+	for _, r := range slices.Concat(s.routes(), s.portalRoutes(), s.pages()) {
+		s.mux.Handle(r.method+" "+r.under+r.path, s.wrap(r))
 	}
 	s.mux.Handle("/", s.wrap(route{method: "other", path: "other", open: true, handle: s.noRoute}))
 	return s, nil
@@ -116,6 +120,8 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	telling, end := context.WithCancel(ctx)
 	defer end()
 	serving.Go(func() { s.tellOthers(telling) })
+	serving.Go(func() { s.sendLinks(telling) })
+	serving.Go(func() { s.mailReports(telling) })
 	select {
 	case err := <-failed:
 		s.stop()
@@ -135,14 +141,12 @@ func (s *Server) stop() { s.stopOnce.Do(func() { close(s.stopping) }) }
 
 // wrap puts around a route what every request needs, cheapest first.
 func (s *Server) wrap(rt route) http.Handler {
-	classes := s.other
-	if rt.method != "other" {
-		classes = s.metrics.classes(rt.path, rt.method, s.cfg.Role)
-	}
+	measured := s.metrics.ofRoute(rt, s.cfg.Role)
 	duty := dutyOf(rt)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start, id := s.now(), s.requestID(r)
-		rec := &recorder{ResponseWriter: w, look: s.look(duty, r, id, start)}
+		r, span := s.beginSpan(rt, r)
+		rec := &recorder{ResponseWriter: w, span: span, look: s.look(duty, r, id, start)}
 		w.Header()[headerRequestID] = []string{id}
 		protect(w.Header(), r)
 		s.metrics.inFlight.Inc()
@@ -151,7 +155,8 @@ func (s *Server) wrap(rt route) http.Handler {
 		}
 		defer func() {
 			s.metrics.inFlight.Dec()
-			classes[min(max(rec.status/100, 1), 5)-1].Observe(s.now().Sub(start).Seconds())
+			took := s.now().Sub(start)
+			measured.observe(rec, took, s.endSpan(rt, rec, r, took))
 		}()
 		defer func() {
 			if err := rec.end(); err != nil {
@@ -193,12 +198,16 @@ func (s *Server) serve(rt route, w *recorder, r *http.Request) error {
 		return err
 	}
 	caller.still = func() error { return s.still(rt, r) }
-	return rt.handle(w, r, caller)
+	return s.serveClient(rt, w, r, caller)
 }
 
 // admit returns who asks, if he may use the route. An error may come with who it was, too.
 func (s *Server) admit(rt route, r *http.Request, asks bool) (caller Caller, err error) {
-	if caller, err = s.callerOf(r, asks); err != nil {
+	who := s.callerOf
+	if rt.under == portalPath {
+		who = s.customerOf
+	}
+	if caller, err = who(r, asks); err != nil {
 		if _, ok := errors.AsType[*crm.Error](err); ok {
 			return caller, err // the node cannot tell now who asks
 		}
@@ -260,7 +269,7 @@ func unauthorized(err error) error {
 // survive answers a request whose handler panicked, if it can still be answered.
 func (s *Server) survive(w *recorder, r *http.Request, p any) {
 	if p != http.ErrAbortHandler {
-		s.log.Error("handler panicked", slog.String("path", r.URL.Path), slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
+		s.log.ErrorContext(r.Context(), "handler panicked", slog.String("path", r.URL.Path), slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
 		if !w.begun {
 			s.fail(w, r, &crm.Error{Code: crm.CodeInternal, Message: fmt.Sprint(p)})
 			return
@@ -279,6 +288,7 @@ type recorder struct {
 	begun  bool  // the status has left
 	failed error // why nothing may leave
 	payer  payer
+	span   *tracing.Request // nil: it is not traced
 }
 
 func (w *recorder) WriteHeader(status int) {
@@ -303,6 +313,7 @@ func (w *recorder) begin(first []byte) error {
 		return w.failed
 	}
 	w.begun, w.status = true, cmp.Or(w.status, http.StatusOK)
+	w.nameSpan()
 	w.ResponseWriter.WriteHeader(w.status)
 	return nil
 }

@@ -25,6 +25,7 @@ func (s *Server) signInRoutes() []route {
 		{method: "POST", path: "/api/v1/session/confirm", proves: true, mends: true, handle: s.confirm},
 		{method: "GET", path: "/api/v1/sessions", handle: s.listSessions},
 		{method: "DELETE", path: "/api/v1/sessions/{id}", handle: s.endSession},
+		{method: "GET", path: "/api/v1/sign-ins", whole: true, handle: s.ofGate(s.listSignIns)},
 		{method: "GET", path: "/api/v1/credentials", proves: true, handle: s.listCredentials},
 		{method: "POST", path: "/api/v1/credentials", proves: true, handle: s.addCredential},
 		{method: "POST", path: "/api/v1/credentials/begin", proves: true, handle: s.beginCredential},
@@ -106,6 +107,7 @@ type SessionText struct {
 	Seen      time.Time  `json:"seen"`
 	Confirmed *time.Time `json:"confirmed,omitempty"` // when he last did; left out: somebody else vouched for him
 	Current   bool       `json:"current,omitempty"`   // it is the one of this request
+	May       []string   `json:"may,omitempty"`       // of this session: what of an administrator's work is his: administer (all rights), audit, approve (emergencies) and erase (persons)
 	Owes      string     `json:"owes,omitempty"`      // set_up or confirm: nothing else is served before he has added, or shown, more than a password
 }
 
@@ -202,14 +204,43 @@ func (s *Server) session(c Caller) (auth.Session, crm.RecordID, error) {
 }
 
 // showSession answers GET /api/v1/session.
-func (s *Server) showSession(w http.ResponseWriter, _ *http.Request, c Caller) error {
+func (s *Server) showSession(w http.ResponseWriter, r *http.Request, c Caller) error {
 	x, _, err := s.session(c)
 	if err != nil {
 		return err
 	}
 	text := sessionText(x, c.Session)
 	text.Owes = string(c.owes)
+	if _, err := s.readAs(r.Context(), c.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) { text.May, err = powersOf(rd); return err }); err != nil {
+		return err
+	}
 	return writeJSON(w, http.StatusOK, text)
+}
+
+// powersOf says what of an administrator's work is for whom the Reader is.
+func powersOf(rd *store.Reader) (out []string, err error) {
+	if !rd.Limited() {
+		out = append(out, "administer")
+	}
+	for _, power := range []struct {
+		name string
+		may  func() (bool, error)
+	}{
+		{"audit", func() (bool, error) { return mayAudit(rd) }},
+		{"approve", func() (bool, error) {
+			return rd.May(access.Edit, &crm.Record{Entity: crm.EntityEmergency, Territory: crm.HeadOffice})
+		}},
+		{"erase", func() (bool, error) { return mayErase(rd) }},
+	} {
+		ok, err := power.may()
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			out = append(out, power.name)
+		}
+	}
+	return out, nil
 }
 
 // signOut answers DELETE /api/v1/session.
@@ -242,243 +273,4 @@ func (s *Server) confirm(w http.ResponseWriter, r *http.Request, c Caller) error
 	}
 	setCookie(w, r, cookieSession, in.Secret)
 	return writeJSON(w, http.StatusOK, sessionText(in.Session, in.Session.ID))
-}
-
-// listSessions answers GET /api/v1/sessions?actor=: those of everybody for who has all rights, else
-// the caller's own.
-func (s *Server) listSessions(w http.ResponseWriter, r *http.Request, c Caller) error {
-	q, err := readParams(r, "actor")
-	if err != nil {
-		return err
-	}
-	out := []SessionText{}
-	if err := s.eachSession(r, c, func(x auth.Session) {
-		if q.text("actor") == "" || crm.FoldText(q.text("actor")) == crm.FoldText(x.Actor) {
-			out = append(out, sessionText(x, c.Session))
-		}
-	}); err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusOK, map[string]any{"items": out})
-}
-
-// eachSession calls fn with the sessions that the caller may see and end.
-func (s *Server) eachSession(r *http.Request, c Caller, fn func(auth.Session)) error {
-	if s.cfg.Gate == nil {
-		return elsewhere("list sessions", "a node where people work")
-	}
-	limited, err := s.limited(r.Context(), c.Actor)
-	for _, x := range s.cfg.Gate.Sessions(crm.RecordID{}) {
-		if err == nil && (!limited || crm.FoldText(x.Actor) == crm.FoldText(c.Actor)) {
-			fn(x)
-		}
-	}
-	return err
-}
-
-// endSession answers DELETE /api/v1/sessions/{id}.
-func (s *Server) endSession(w http.ResponseWriter, r *http.Request, c Caller) error {
-	found := ""
-	if err := s.eachSession(r, c, func(x auth.Session) {
-		if x.ID == r.PathValue("id") {
-			found = x.ID
-		}
-	}); err != nil {
-		return err
-	}
-	if found == "" {
-		return &crm.Error{Code: crm.CodeNotFound, Item: short(r.PathValue("id")), Message: "there is no such session at this node, or not any more"}
-	}
-	if _, err := s.cfg.Gate.Leave(found); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-// CredentialText is a way in which a user proves who he is, without what proves it.
-type CredentialText struct {
-	ID   string    `json:"id"`
-	Kind string    `json:"kind"`
-	Name string    `json:"name,omitempty"`
-	Made time.Time `json:"made"`
-}
-
-// listCredentials answers GET /api/v1/credentials with the caller's own.
-func (s *Server) listCredentials(w http.ResponseWriter, r *http.Request, c Caller) error {
-	_, user, err := s.session(c)
-	if err != nil {
-		return err
-	}
-	list, err := s.cfg.Gate.Credentials(r.Context(), user)
-	if err != nil {
-		return err
-	}
-	out := []CredentialText{}
-	for _, x := range list {
-		out = append(out, CredentialText{x.ID.String(), x.Kind, x.Name, x.Made})
-	}
-	return writeJSON(w, http.StatusOK, map[string]any{"items": out})
-}
-
-// himself returns the user who has just proved who he is, which changes of credentials need.
-func (s *Server) himself(c Caller) (auth.Session, crm.RecordID, error) {
-	x, user, err := s.session(c)
-	if err == nil {
-		err = c.Fresh(s.now())
-	}
-	if err == nil && c.owes == signin.OwesConfirm { // who has the password alone must not add a telephone of his own
-		err = c.owes.Err()
-	}
-	return x, user, err
-}
-
-// beginCredential answers POST /api/v1/credentials/begin with what a passkey or a telephone is made of.
-func (s *Server) beginCredential(w http.ResponseWriter, r *http.Request, c Caller) error {
-	_, user, err := s.himself(c)
-	if err != nil {
-		return err
-	}
-	var kind string
-	if err := readShape(w, r, shape{"kind": &kind}); err != nil {
-		return err
-	}
-	var made any
-	var secret string
-	switch kind {
-	case "passkey":
-		made, secret, err = s.cfg.Gate.BeginNewPasskey(r.Context(), visitorOf(r), user)
-	case "totp":
-		var totp auth.TOTP
-		totp, secret, err = s.cfg.Gate.BeginTOTP()
-		if err == nil {
-			made, err = pictured(totp, c.Actor)
-		}
-	default:
-		err = invalid("kind", "%q is not passkey or totp", short(kind))
-	}
-	if err != nil {
-		return err
-	}
-	setCookie(w, r, cookieBegun, secret)
-	return writeJSON(w, http.StatusOK, made)
-}
-
-// addCredential answers POST /api/v1/credentials: a new password, or what was begun.
-func (s *Server) addCredential(w http.ResponseWriter, r *http.Request, c Caller) error {
-	x, user, err := s.himself(c)
-	if err != nil {
-		return err
-	}
-	var kind, name string
-	p, err := readProof(w, r, shape{"kind": &kind, "name": &name})
-	if err != nil {
-		return err
-	}
-	out := map[string]any{"kind": kind}
-	switch kind {
-	case "password":
-		in, err := s.cfg.Gate.ChangePassword(r.Context(), visitorOf(r), x, user, p.Password)
-		if err != nil {
-			return err
-		}
-		setCookie(w, r, cookieSession, in.Secret)
-	case "passkey":
-		err = s.cfg.Gate.AddPasskey(r.Context(), visitorOf(r), user, p.Begun, p.Passkey, short(name))
-	case "totp":
-		out["recovery_codes"], err = s.cfg.Gate.AddTOTP(r.Context(), user, p.Begun, p.Code, short(name))
-	default:
-		err = invalid("kind", "%q is not password, passkey or totp", short(kind))
-	}
-	if err == nil && kind != "password" && c.owes != signin.OwesNothing {
-		var in signin.Entered
-		if in, err = s.cfg.Gate.Settle(x, "password+"+kind); err == nil {
-			setCookie(w, r, cookieSession, in.Secret)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusCreated, out)
-}
-
-// dropCredential answers DELETE /api/v1/credentials/{id}.
-func (s *Server) dropCredential(w http.ResponseWriter, r *http.Request, c Caller) error {
-	_, user, err := s.himself(c)
-	if err != nil {
-		return err
-	}
-	id, err := pathID(r)
-	if err == nil {
-		err = s.cfg.Gate.Drop(r.Context(), c.Actor, user, id)
-	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
-}
-
-// userIn returns the id of the user in the path.
-func (s *Server) userIn(r *http.Request, actor string) (crm.RecordID, error) {
-	id, err := pathID(r)
-	if err != nil {
-		return id, err
-	}
-	_, err = s.readAs(r.Context(), actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		_, _, err := liveRecord(rd, "user", id)
-		return err
-	})
-	return id, err
-}
-
-// givePassword answers POST /api/v1/user/{id}/password.
-func (s *Server) givePassword(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	id, err := s.userIn(r, caller.Actor)
-	if err != nil {
-		return err
-	}
-	var password string
-	if err := readShape(w, r, shape{"password": &password}); err != nil {
-		return err
-	}
-	if err := s.cfg.Gate.SetPassword(r.Context(), caller.Actor, id, password); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-// An Invitation lets a user set his first password, once. Path is a secret: the page of any node.
-type Invitation struct {
-	Path  string    `json:"path"`
-	Until time.Time `json:"until"`
-}
-
-// invite answers POST /api/v1/user/{id}/invitation.
-func (s *Server) invite(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	id, err := s.userIn(r, caller.Actor)
-	if err != nil {
-		return err
-	}
-	var afresh bool
-	if err := readShape(w, r, shape{"afresh": &afresh}); err != nil {
-		return err
-	}
-	secret, until, err := s.cfg.Gate.Invite(r.Context(), caller.Actor, id, afresh)
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusCreated, Invitation{"/signin#invitation=" + secret, until})
-}
-
-// signOutUser answers POST /api/v1/user/{id}/sign-out.
-func (s *Server) signOutUser(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	id, err := s.userIn(r, caller.Actor)
-	if err == nil {
-		err = s.cfg.Gate.SignOut(r.Context(), caller.Actor, id)
-	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
 }

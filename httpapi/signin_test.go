@@ -79,13 +79,6 @@ func (d *door) open(t *testing.T) {
 	d.server = server
 }
 
-// pass lets the clock go on.
-func (d *door) pass(by time.Duration) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.now = d.now.Add(by)
-}
-
 // A guest is a browser on another machine.
 type guest struct {
 	*door

@@ -49,7 +49,7 @@ func (t UndoText) plan(rd *store.Reader, actor string) (*undoing, error) {
 		u.groups = append(u.groups, mark)
 	}
 	u.done.Node, u.done.Seq, u.done.By, u.done.At = u.edit.Node, u.edit.Seq, u.edit.Actor, u.edit.HLC.Time()
-	u.done.Back, u.done.Left, u.done.Edits = slices.Concat([]PutBack{}, u.done.Back), slices.Concat([]LeftAlone{}, u.done.Left), []Written{}
+	u.done.Back, u.done.Left, u.done.Edits = append([]PutBack{}, u.done.Back...), append([]LeftAlone{}, u.done.Left...), []Written{}
 	return u, nil
 }
 

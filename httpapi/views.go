@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"iter"
 	"maps"
 	"net/http"
 	"net/url"
@@ -68,21 +69,34 @@ func checkViews(rd *store.Reader, ops []crm.Op) error {
 	if e == nil || e.Field("shared") == nil {
 		return nil
 	}
-	for _, op := range ops {
-		if op.Entity != e.ID || len(op.Cells) == 0 {
-			continue
-		}
-		r := op.Draft()
-		if old, err := rd.Record(e.ID, op.Record); err != nil {
+	for r, err := range left(rd, e, ops) {
+		if err != nil {
 			return err
-		} else if old != nil {
-			r = old.With(&crm.Mutation{Ops: []crm.Op{op}})
 		}
 		if err := viewText(e, r).check(rd.Schema()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// left yields the records of e as ops that write fields leave them.
+func left(rd *store.Reader, e *crm.Entity, ops []crm.Op) iter.Seq2[*crm.Record, error] {
+	return func(yield func(*crm.Record, error) bool) {
+		for _, op := range ops {
+			if op.Entity != e.ID || len(op.Cells) == 0 {
+				continue
+			}
+			old, err := rd.Record(e.ID, op.Record)
+			r := op.Draft()
+			if old != nil {
+				r = old.With(&crm.Mutation{Ops: []crm.Op{op}})
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}
 }
 
 // viewsOf returns the views that the user sees, of an entity or all, by name, the user's
@@ -183,7 +197,7 @@ func (s *Server) listViews(w http.ResponseWriter, r *http.Request, caller Caller
 		if err != nil {
 			return 0, err
 		}
-		return len(views), p.marshal(Items[ViewText]{Items: slices.Concat([]ViewText{}, views)})
+		return len(views), p.marshal(Items[ViewText]{Items: append([]ViewText{}, views...)})
 	})
 }
 

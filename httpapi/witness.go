@@ -25,12 +25,14 @@ const headerReason = "Tradepost-Reason"
 // unseen are routes that show nothing of anybody. They leave an entry only where
 // they are denied.
 var unseen = map[string]bool{
-	"other other": true, "GET /livez": true, "GET /readyz": true, "GET /metrics": true, "GET /openapi.json": true, "GET /api/v1/schema": true, "GET /api/v1/status": true,
-	"GET /signin": true, "GET /signin/account": true, "GET /signin/page.js": true, "GET /signin/page.css": true, "GET /signin/openid/{provider}": true,
+	"GET /api/v1/placement": true,
+	"other other":           true, "GET /livez": true, "GET /readyz": true, "GET /metrics": true, "GET /openapi.json": true, "GET /api/v1/schema": true, "GET /api/v1/status": true,
+	"GET /api/v1/about": true, "GET /signin": true, "GET /signin/account": true, "GET /signin/page.js": true, "GET /signin/page.css": true, "GET /signin/openid/{provider}": true,
+	"POST " + beaconPath: true, "GET /api/v1/discovery": true,
 }
 
 // taking are the GET routes that carry off more than anybody can look at.
-var taking = map[string]bool{"/api/v1/export": true, "/api/v1/backup": true, "/api/v1/person/export": true}
+var taking = map[string]bool{"/api/v1/export": true, "/api/v1/backup": true, "/api/v1/person/export": true, "/api/v1/audit/export": true, "/api/v1/reports/file": true, "/api/v1/dashboards/{id}/file": true}
 
 // editing are the paths that do nothing but commit edits, each of which is on the disk
 // of the witness before, or answer questions that are too long for a GET.
@@ -51,7 +53,7 @@ type duty struct {
 
 func dutyOf(rt route) duty {
 	d := duty{way: rt.method + " " + rt.path, action: rt.action()}
-	d.unseen, d.foretold = unseen[d.way], taking[rt.path] || rt.method != "GET" && rt.method != "other" && !editing[rt.path]
+	d.unseen, d.foretold = unseen[d.way], taking[rt.path] || rt.method != "GET" && rt.method != "other" && !editing[rt.path] && !unseen[d.way]
 	return d
 }
 
@@ -84,13 +86,14 @@ type look struct {
 
 	strangers *strangers
 	guard     *guard
+	metrics   *metrics
 	addr      string    // of who asks
 	proved    time.Time // when he has last proved who he is
 }
 
 // look begins the entry of a request.
 func (s *Server) look(d duty, r *http.Request, id string, at time.Time) look {
-	l := look{log: s.cfg.Audit, duty: d, strangers: &s.strangers, guard: s.guard, addr: addressOf(r)}
+	l := look{log: s.cfg.Audit, duty: d, strangers: &s.strangers, guard: s.guard, metrics: s.metrics, addr: addressOf(r)}
 	if l.log == nil {
 		return l
 	}
@@ -143,7 +146,9 @@ func (l *look) tell(body []byte) error {
 
 // pass returns the error of an answer that may not leave because its reader has seen too much.
 func (l *look) pass(export bool) error {
-	return l.guard.pass(insider.Look{Actor: l.entry.Actor, At: l.entry.Time, Addr: l.addr, Proved: l.proved, Export: export, Records: l.entry.Records})
+	held := l.guard.pass(insider.Look{Actor: l.entry.Actor, At: l.entry.Time, Addr: l.addr, Proved: l.proved, Export: export, Records: l.entry.Records})
+	l.metrics.saw(l.entry.Actor, len(l.entry.Records), export, held != nil)
+	return held
 }
 
 // carry has a part of an export on the disk before it leaves.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/mod/sumdb/note"
 
@@ -87,7 +88,13 @@ func TestWitness_EveryRoute(t *testing.T) {
 	lead := s.mustCreate(t, "lead", Fields{"last_name": "Ortega", "company": "Acme"}).Item.ID
 	bodies := map[string]string{}
 	queries := map[string]string{"/api/v1/reports": "?entity=account&measure=count", "/api/v1/search": "?q=acme", "/api/v1/export": "?entity=account&format=jsonl", "/api/v1/{entity}": "?expand=*"}
-	for _, rt := range s.server.routes() {
+	for i, rt := range s.server.routes() {
+		s.pass(time.Second)             // so that strangers are not too many in a minute to have an entry each
+		if i%maxSingle == maxSingle-1 { // from here on strangers are counted together until the minute is over
+			s.mu.Lock()
+			s.now = s.now.Add(time.Minute)
+			s.mu.Unlock()
+		}
 		id := account
 		if strings.HasPrefix(rt.path, "/api/v1/lead/") {
 			id = lead

@@ -48,10 +48,17 @@ func (s *Server) prepare(r *http.Request, caller Caller, fn func(*store.Reader, 
 	if err != nil {
 		return edit{}, err
 	}
+	traveller, err := s.travellerOf(r)
+	if err != nil {
+		return edit{}, err
+	}
 	var ed edit
 	f, err := s.read(r, caller.Actor, func(rd *store.Reader) error {
 		ed = edit{wait: wait, Request: crm.Request{Actor: caller.Actor}, urgent: rd.Emergency()}
 		if err := fn(rd, &ed); err != nil {
+			return err
+		}
+		if err := traveller.place(rd.Schema(), ed.Ops); err != nil {
 			return err
 		}
 		if err := rd.Permit(ed.Ops); err != nil {
@@ -62,6 +69,9 @@ func (s *Server) prepare(r *http.Request, caller Caller, fn func(*store.Reader, 
 		}
 		ed.pasted = pastedIn(rd.Schema(), ed.Ops)
 		if err := checkViews(rd, ed.Ops); err != nil {
+			return err
+		}
+		if err := cmp.Or(s.checkReports(rd, caller.Actor, ed.Ops), checkSchedules(rd, ed.Ops)); err != nil {
 			return err
 		}
 		return s.keepClocks(rd.Schema(), ed.Ops)
@@ -87,6 +97,13 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, caller Caller) e
 		op, err := s.createOp(e, in)
 		if err != nil {
 			return err
+		}
+		if access.IsCustomer(caller.Actor) { // no right can say it: the node numbers records before they are judged
+			for _, c := range op.Cells {
+				if f := e.FieldByID(c.Field); f.Series != "" {
+					return &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "the number is given by us"}
+				}
+			}
 		}
 		ed.Intent, ed.Ops = e.Name+".create", []crm.Op{op}
 		ed.shown, ed.one, ed.created = []subject{{e, op.Record}}, true, true

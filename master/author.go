@@ -9,9 +9,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
+	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/meter"
 	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // maxWaiting is how many requests wait for the author; more callers block.
@@ -81,7 +84,8 @@ func (m *Master) Commit(ctx context.Context, req crm.Request) (crm.Receipt, erro
 	}
 	r, err := m.author.commit(ctx, req)
 	if err == nil {
-		m.cfg.Metrics.ack.WithLabelValues("cluster").Observe(m.now().Sub(start).Seconds())
+		trace := m.cfg.Tracer.Saved(ctx, tracing.Edit{Node: r.Node, Seq: r.Seq}, start)
+		meter.Observe(m.cfg.Metrics.ack.WithLabelValues("cluster"), m.now().Sub(start), trace)
 	}
 	return r, err
 }
@@ -101,7 +105,19 @@ func (m *Master) precheck(ctx context.Context, req crm.Request) error {
 }
 
 func (m *Master) prejudge(req crm.Request) error {
-	return m.ledger.db().View(func(tx *store.Tx) error {
+	_, err := m.judge(req, false)
+	return err
+}
+
+// Try returns what Commit would make of the edit now. Nothing is changed, and what is new has no
+// document number yet. The errors are those of the rules that the edit breaks.
+func (m *Master) Try(_ context.Context, req crm.Request) (crm.Decision, error) {
+	return m.judge(req, true)
+}
+
+// judge decides the edit on what is committed here, priced as its new lines will be.
+func (m *Master) judge(req crm.Request, priced bool) (dec crm.Decision, err error) {
+	err = m.ledger.db().View(func(tx *store.Tx) error {
 		head, err := tx.Rev()
 		if err != nil {
 			return err
@@ -119,7 +135,13 @@ func (m *Master) prejudge(req crm.Request) error {
 		if err := m.knownTo(tx, level, req.Ops); err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: crm.NewHLC(m.millis()), Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Level: m.cfg.Protocol, Business: rule.At(level)})
+		now := crm.NewHLC(m.millis())
+		if priced {
+			if mut.Ops, err = trade.Priced(tx, mut.Ops, now); err != nil {
+				return err
+			}
+		}
+		dec, err = crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Level: m.cfg.Protocol, Business: rule.At(level)})
 		if err != nil {
 			return err
 		}
@@ -128,6 +150,7 @@ func (m *Master) prejudge(req crm.Request) error {
 		}
 		return nil
 	})
+	return dec, err
 }
 
 // knownTo refuses ops that masters of an earlier release do not understand, and fields of a kind
@@ -146,7 +169,7 @@ func (m *Master) knownTo(tx *store.Tx, level uint16, ops []crm.Op) error {
 			return err
 		}
 		if known < crm.LevelSealed {
-			return &crm.Error{Code: crm.CodeUnavailable, Message: fmt.Sprintf("node %d cannot read sealed fields yet: upgrade its program, or remove it with `tradepost node decommission %d`", slowest, slowest)}
+			return &crm.Error{Code: crm.CodeUnavailable, Message: fmt.Sprintf("node %d cannot read sealed fields and files yet: upgrade its program, or remove it with `tradepost node decommission %d`", slowest, slowest)}
 		}
 	}
 	return nil

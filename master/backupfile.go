@@ -61,7 +61,7 @@ func (b BackupInfo) entry() (BackupEntry, error) {
 	e := BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.Taken.UnixMilli(), Size: uint64(b.Size)}
 	sum, err := hex.DecodeString(b.SHA256)
 	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > maxMillis {
-		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: "this does not describe a backup; take what `tradepost backup verify` prints"}
+		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: "this does not describe a backup; take what `tradepost snapshot inspect` prints"}
 	}
 	copy(e.Sum[:], sum)
 	return e, nil
@@ -73,7 +73,7 @@ func (b BackupInfo) foreign(op, cluster string) error {
 }
 
 func damagedBackup(path, format string, args ...any) error {
-	return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: path, Message: fmt.Sprintf(format, args...) + "; take another copy of the file, or an earlier backup"}
+	return &crm.Error{Code: crm.CodeCorrupt, Op: "read snapshot", Item: path, Message: fmt.Sprintf(format, args...) + "; take another copy of the file, or an earlier backup"}
 }
 
 // ReadBackup reads what a backup file says it holds, without checking it. The
@@ -91,7 +91,7 @@ func ReadBackup(path string) (b BackupInfo, err error) {
 	}
 	end := make([]byte, trailerEnd)
 	if _, err := f.ReadAt(end, size-int64(trailerEnd)); err != nil || string(end[8:]) != backupMagic {
-		return b, damagedBackup(path, "it does not end as a backup does: it is cut off, or another file")
+		return b, damagedBackup(path, "it does not end as a snapshot does: it is cut off, or another file")
 	}
 	n := int64(binary.BigEndian.Uint32(end[4:]))
 	if n > maxTrailer || n > size-int64(trailerEnd) {
@@ -108,7 +108,7 @@ func ReadBackup(path string) (b BackupInfo, err error) {
 		return b, damagedBackup(path, "its description cannot be read: %v", err)
 	}
 	if b.Format != backupFormat {
-		return b, &crm.Error{Code: crm.CodeFormat, Op: "read backup", Item: path, Message: fmt.Sprintf("format %d was written by a newer tradepost; upgrade this one", b.Format)}
+		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format %d was written by a newer tradepost; upgrade this one", b.Format)}
 	}
 	if b.Size != size-int64(trailerEnd)-n {
 		return b, damagedBackup(path, "its database is %d bytes and should be %d", size-int64(trailerEnd)-n, b.Size)
@@ -124,7 +124,7 @@ func unreadable(path string, err error) error {
 	case errors.Is(err, os.ErrPermission):
 		code = crm.CodeForbidden
 	}
-	return &crm.Error{Code: code, Op: "read backup", Item: path, Message: "the file cannot be read", Err: err}
+	return &crm.Error{Code: code, Op: "read snapshot", Item: path, Message: "the file cannot be read", Err: err}
 }
 
 // VerifyBackup reads a backup file whole: the checksum of the database, what it
@@ -138,7 +138,7 @@ func VerifyBackup(ctx context.Context, path string) (BackupInfo, error) {
 		return b, err
 	}
 	if b.Level > syncproto.MaxVersion {
-		return b, &crm.Error{Code: syncproto.CodeVersion, Op: "read backup", Item: path, Message: fmt.Sprintf("its cluster had activated version %d, and this program knows %d at most: upgrade it", b.Level, syncproto.MaxVersion)}
+		return b, &crm.Error{Code: syncproto.CodeVersion, Op: "read snapshot", Item: path, Message: fmt.Sprintf("its cluster had activated version %d, and this program knows %d at most: upgrade it", b.Level, syncproto.MaxVersion)}
 	}
 	if err := b.checkSum(ctx, path); err != nil {
 		return b, err

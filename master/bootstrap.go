@@ -3,7 +3,6 @@ package master
 import (
 	"context"
 	"encoding/binary"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -51,11 +50,15 @@ func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
 	if err := m.begin(ctx); err != nil {
 		return err
 	}
-	if _, _, err := m.ledger.propose(ctx, ActivateEntry{Level: uint64(m.cfg.Protocol)}); err != nil {
+	_, activated, err := m.ledger.propose(ctx, ActivateEntry{Level: uint64(m.cfg.Protocol)})
+	if err != nil {
+		return err
+	}
+	if err := m.ledger.waitIndex(ctx, activated); err != nil { // requests are judged by the level in the file
 		return err
 	}
 	for _, req := range init.requests(m) {
-		if req.Ops, err = m.understood(req.Ops); err != nil {
+		if req.Ops, err = m.outstanding(req.Ops); err != nil {
 			return err
 		}
 		if len(req.Ops) == 0 {
@@ -103,14 +106,23 @@ func (m *Master) cluster() (id string, err error) {
 	return id, err
 }
 
-// understood returns those of the ops that masters know which speak the version of this one.
-// tendStock adds the others, once the cluster speaks a newer version.
-func (m *Master) understood(ops []crm.Op) (known []crm.Op, err error) {
+// outstanding returns those of the ops that are still to be done and that masters know which speak the
+// version of this one. tendStock adds the others, once the cluster speaks a newer version. A part of a
+// request is there if another release, which divided them otherwise, was interrupted.
+func (m *Master) outstanding(ops []crm.Op) (out []crm.Op, err error) {
 	err = m.ledger.db().View(func(tx *store.Tx) error {
-		known = slices.DeleteFunc(slices.Clone(ops), func(op crm.Op) bool { return needs(tx.Schema(), &op) > m.cfg.Protocol })
+		for _, op := range ops {
+			there, err := tx.Record(op.Entity, op.Record)
+			if err != nil {
+				return err
+			}
+			if (there == nil || op.Kind != crm.OpCreate) && needs(tx.Schema(), &op) <= m.cfg.Protocol {
+				out = append(out, op)
+			}
+		}
 		return nil
 	})
-	return known, err
+	return out, err
 }
 
 // establish has a request decided, unless what it makes is there.

@@ -216,8 +216,13 @@ func TestCluster_RestartGoesOn(t *testing.T) {
 		if err := m.Bootstrap(stopped, Initial{Catalogue: testCatalogue()}); err == nil || crm.CodeOf(m.Ready()) != crm.CodeUnavailable {
 			t.Errorf("a cluster that is half made: %v, ready: %v", err, m.Ready())
 		}
-		if err := errors.Join(m.Bootstrap(t.Context(), Initial{Catalogue: testCatalogue()}), m.Ready()); err != nil {
+		grown := testCatalogue()
+		grown[1].Ops = append(grown[1].Ops, createAccount(newID(), "beside what is there", "north"))
+		if err := errors.Join(m.Bootstrap(t.Context(), Initial{Catalogue: grown}), m.Ready()); err != nil {
 			t.Error(err)
+		}
+		if head := m.Status().Head; head != before.Head+2 {
+			t.Errorf("the head is %d, want %d: the rest of a request that was there in part", head, before.Head+2)
 		}
 		if found, err := m.Check(t.Context()); err != nil || len(found) > 0 {
 			t.Errorf("check found %v, %v", found, err)

@@ -27,10 +27,11 @@ const MaxEntry = 256 << 10
 //	8 timeline  timeline ‖ cluster text ‖ node ‖ received ‖ site, city, country, raft, sync, http: 6 texts
 //	9 backup    timeline ‖ rev ‖ raft index ‖ taken ‖ size ‖ SHA-256 32 bytes
 //	10 thaw     node ‖ at ‖ actor text
+//	11 policy   last contact ‖ max trailing ‖ stabilization ‖ dead after ‖ min quorum; durations in nanoseconds
 //
 // Numbers are uvarints in the shortest form; a list is its count and its
 // elements; a text or blob is its length and its bytes; received, seen, taken and at
-// are Unix milliseconds, offset is milliseconds. 9 came with level 2, 10 with 3.
+// are Unix milliseconds, offset is milliseconds. 9 came with level 2, 10 with 3, 11 with 4.
 const (
 	kindPush     = 1
 	kindAdmit    = 2
@@ -42,6 +43,7 @@ const (
 	kindTimeline = 8
 	kindBackup   = 9
 	kindThaw     = 10
+	kindPolicy   = 11
 )
 
 // An Entry is what the masters agree on, one of the types below.
@@ -293,6 +295,8 @@ func (r *reader) entry(kind byte) Entry {
 		return e
 	case kindThaw:
 		return ThawEntry{Node: r.node(), AtMillis: r.instant(), Actor: r.text()}
+	case kindPolicy:
+		return r.policy()
 	case kindBackup:
 		e := BackupEntry{Timeline: r.number(), Rev: r.rev(), RaftIndex: r.number(), TakenMillis: r.millis(), Size: r.number()}
 		copy(e.Sum[:], r.take(len(e.Sum)))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/session"
@@ -52,6 +53,8 @@ func (f *FSM) evaluateEntry(e Entry) (Verdict, error) {
 		return f.freeze(e)
 	case ThawEntry:
 		return f.thaw(e)
+	case PolicyEntry:
+		return Verdict{}, f.tx.SetMeta(metaPolicy, e.appendBody(nil))
 	case BackupEntry:
 		return f.backup(e)
 	case TimelineEntry:
@@ -189,6 +192,9 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, who *memb
 	n.LastSeq, n.LastHash, n.LastHLC = m.Seq, m.after, env.HLC
 	if err := f.tx.SetNode(*n); err != nil {
 		return Decided{}, err
+	}
+	if observe := f.cfg.Observe.Outcome; observe != nil {
+		observe(dec.Outcome, time.UnixMilli(e.ReceivedMillis))
 	}
 	return Decided{Outcome: dec.Outcome}, session.SetChain(f.tx, m.Node, m.Seq, n.LastHash)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -29,7 +30,7 @@ func TestIssue695_AHeartbeatOfANewTermWaitsItsTurn(t *testing.T) {
 }
 
 func provoke695(t *testing.T, ours bool) {
-	net := wansim.New(wansim.Config{Matrix: wansim.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
+	net := wansim.New(wansim.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
 	defer net.Close()
 	var nodes []*bareRaft
 	for i, city := range []string{"Oslo", "Bergen", "Turku"} {

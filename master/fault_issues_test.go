@@ -230,7 +230,7 @@ func snapshotOntoParted(t *testing.T, further, bolt bool) {
 	var installed tally
 	w := newFaultWorld(t, faultOptions{bolt: bolt, edit: func(_ int, c *ledgerConfig) {
 		shortLog(c)
-		c.Observe.Snapshot = func(time.Duration) { installed.add(1) }
+		c.Observe.Snapshot = func(string, time.Duration) { installed.add(1) }
 	}})
 	old := w.leader()
 	w.must(w.net.Isolate(city(old.n)))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -28,7 +29,7 @@ func TestIssue612_PipelinesWedgeAFollower(t *testing.T) {
 }
 
 func provoke612(t *testing.T, inFlight int) {
-	net := wansim.New(wansim.Config{Matrix: wansim.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
+	net := wansim.New(wansim.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
 	defer net.Close()
 	var nodes []*bareRaft
 	var servers []raft.Server

@@ -80,7 +80,7 @@ func TestSeed_GoesOnWhereItBroke(t *testing.T) {
 			c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 100, 50, time.Second
 			if n > 3 {
 				c.SnapshotThreshold = 1 << 20 // it takes none itself
-				c.Observe.Snapshot = func(time.Duration) { installs[n].add(1) }
+				c.Observe.Snapshot = func(string, time.Duration) { installs[n].add(1) }
 			}
 		}})
 		for range 100 {

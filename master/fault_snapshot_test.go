@@ -49,7 +49,7 @@ func TestSnapshots_UnderLoad(t *testing.T) {
 					shortLog(c)
 					if n == away {
 						c.SnapshotThreshold = 1 << 20 // it takes none itself
-						c.Observe.Snapshot = func(time.Duration) { installs.add(1) }
+						c.Observe.Snapshot = func(string, time.Duration) { installs.add(1) }
 					}
 				}})
 				leader := w.leader()

@@ -43,6 +43,7 @@ type FSMConfig struct {
 // at once.
 type FSMObserver struct {
 	Commit   func(time.Duration)                          // a bbolt commit
+	Outcome  func(o crm.Outcome, received time.Time)      // a Mutation was decided, which the leader had received then
 	Frozen   func(node crm.NodeID, reason string)         // a node was frozen
 	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision that panicked and was rejected
 	Diverged func(raftIndex uint64, votes []StateVote)    // masters disagree about the state at a mark

@@ -10,13 +10,20 @@ import (
 )
 
 // newRaftLogger returns a logger for hashicorp's packages that writes to l.
-func newRaftLogger(l *slog.Logger) hclog.Logger {
+func newRaftLogger(l *slog.Logger) hclog.Logger { return raftLoggerUntil(l, nil) }
+
+// raftLoggerUntil is newRaftLogger, but writes all at level Debug once closing is closed: Raft takes the
+// connections that a shutdown cuts for failures.
+func raftLoggerUntil(l *slog.Logger, closing <-chan struct{}) hclog.Logger {
 	out := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
-	out.RegisterSink(slogSink{l})
+	out.RegisterSink(slogSink{l, closing})
 	return out
 }
 
-type slogSink struct{ logger *slog.Logger }
+type slogSink struct {
+	logger  *slog.Logger
+	closing <-chan struct{}
+}
 
 var slogLevels = map[hclog.Level]slog.Level{
 	hclog.Trace: slog.LevelDebug, hclog.Debug: slog.LevelDebug, hclog.Info: slog.LevelInfo, hclog.Warn: slog.LevelWarn, hclog.Error: slog.LevelError,
@@ -25,6 +32,11 @@ var slogLevels = map[hclog.Level]slog.Level{
 // Accept takes one message; hclog calls it.
 func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	l := slogLevels[level]
+	select {
+	case <-s.closing:
+		l = slog.LevelDebug
+	default:
+	}
 	if !s.logger.Enabled(context.Background(), l) {
 		return
 	}

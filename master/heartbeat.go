@@ -3,6 +3,7 @@ package master
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -19,6 +20,9 @@ type transport struct {
 	*raft.NetworkTransport
 	raft atomic.Pointer[raft.Raft] // nil until Raft runs: every term is new then
 	rpcs chan raft.RPC             // for Raft's main loop
+
+	followers followers
+	answered  func(raft.ServerID, time.Duration) // see observer
 
 	closing chan struct{}
 	once    sync.Once

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -44,7 +45,7 @@ type labLedger struct {
 // edit may change each ledger's configuration; nil changes nothing.
 func newLab(t *testing.T, voters int, edit func(n int, cfg *ledgerConfig)) *lab {
 	t.Helper()
-	matrix, err := wansim.World().Subset("Frankfurt", "Paris", "Amsterdam")
+	matrix, err := wan.World().Subset("Frankfurt", "Paris", "Amsterdam")
 	if err != nil {
 		t.Fatal(err)
 	}

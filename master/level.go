@@ -62,42 +62,18 @@ func (m *Master) level() (level uint16, err error) {
 	return level, err
 }
 
-// tendLevel activates the newest level that every master knows. All that Raft
-// lists are asked, not only those that vote: each of them applies the log.
+// tendLevel activates the newest level that every master knows, unless one of them holds it back.
 func (m *Master) tendLevel(ctx context.Context) error {
 	level, err := m.level()
 	if err != nil || level >= m.cfg.Protocol {
 		return err
 	}
-	known, err := m.knownLevel(ctx)
-	if err != nil || known <= level {
+	s, err := m.Upgrade(ctx)
+	if err != nil || s.Held() {
 		return err
 	}
-	m.log.Info("every master knows a newer version; it is activated", "version", known, "was", level)
-	_, _, err = m.ledger.propose(ctx, ActivateEntry{Level: uint64(known)})
+	_, err = m.activateCommon(ctx, s)
 	return err
-}
-
-// knownLevel returns the newest level that every master of Raft's configuration
-// knows, by what it says on a connection of now.
-func (m *Master) knownLevel(ctx context.Context) (uint16, error) {
-	servers, _, err := m.ledger.servers()
-	if err != nil {
-		return 0, err
-	}
-	known := m.cfg.Protocol
-	for _, s := range servers {
-		n := nodeOf(s.ID)
-		if n == m.node {
-			continue
-		}
-		knows, err := m.links.to(n).Knows(ctx)
-		if err != nil {
-			return 0, fmt.Errorf("ask %s which version it knows: %w", s.ID, err)
-		}
-		known = min(known, knows)
-	}
-	return known, nil
 }
 
 // Shared returns the newest version that all nodes speak: the masters have activated it, and every

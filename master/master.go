@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // The ports that Config.Listen is asked for.
@@ -58,6 +59,8 @@ type Config struct {
 	// Keys answers who may have the keys of sealed fields, of the territories; nil: of all. The
 	// func is nil if this master has none.
 	Keys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	// Fleet answers a node that tells how it is, or probes the line; nil: this node does not hear of that.
+	Fleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
 	KeepDeleted time.Duration // how long deleted records can be restored at least; default crm.KeptDeleted
 
@@ -65,6 +68,7 @@ type Config struct {
 	Rand    io.Reader           // default crypto/rand
 	Logger  *slog.Logger        // default: silent
 	Metrics *Metrics            // default: registered nowhere
+	Tracer  *tracing.Tracer     // nil: nothing is traced
 	tune    func(*ledgerConfig) // nil; tests put faults under the ledger
 	Fatal   func(error)         // default: ends Run; must end the process: the master has stopped to keep its files
 }
@@ -131,6 +135,8 @@ type Master struct {
 	changes   store.Subscribers
 	lag       lag
 	hearing   hearing
+	assessed  assessment
+	opened    atomic.Bool   // Open is done: Raft takes calls before
 	joining   chan struct{} // holds a token for each open connection of a node that wants to join
 	failed    chan error    // capacity 1: why the ledger stopped
 	lease     auth.Lease    // that this master has signed last; memberLoop's
@@ -155,11 +161,12 @@ func Open(cfg Config) (*Master, error) {
 		return nil, fmt.Errorf("open master: %w", errors.Join(err, m.Close()))
 	}
 	cfg.Metrics.scrape.Measure(m.measure)
+	m.opened.Store(true)
 	return m, nil
 }
 
 func (m *Master) open() (err error) {
-	m.tls = auth.JoinServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNJoin)
+	m.tls = auth.JoinServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe, auth.ALPNJoin)
 	if m.lis, err = m.cfg.Listen(ListenSync); err != nil {
 		return fmt.Errorf("listen for replicas at %s: %w", m.cfg.SyncAddress, err)
 	}
@@ -195,8 +202,9 @@ func (m *Master) ledgerConfig() ledgerConfig {
 		Server: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		Client: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
 		Preset: preset(m.cfg.Preset), Log: logKind(m.cfg.LogStore), Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
-		Fatal: m.fatal, Observe: m.cfg.Metrics.observer(),
+		Fatal: m.fatal, Operate: m.operate, Observe: m.cfg.Metrics.observer(),
 	}
+	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.tune != nil {
 		m.cfg.tune(&cfg)
 	}
@@ -293,6 +301,8 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		m.log.Debug("a peer has no identity", "from", c.RemoteAddr(), "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		m.giveKeys(c, id)
+	case state.NegotiatedProtocol == auth.ALPNFleet, state.NegotiatedProtocol == auth.ALPNProbe:
+		m.answerFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
 		err := m.server.ServeLink(ctx, conn, id, caller{lead{m}, crm.NodeID(id.Node)})
 		m.log.Debug("another master hung up", "node", id.Node, "error", err)
@@ -315,6 +325,20 @@ func (m *Master) giveKeys(c *tls.Conn, id auth.Identity) {
 	}
 	if err != nil {
 		m.log.Warn("a node was given no keys of sealed fields", "node", id.Node, "error", err)
+	}
+}
+
+// answerFleet hears how a node of the cluster is, and tells it how the others are.
+func (m *Master) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if m.cfg.Fleet == nil {
+		return
+	}
+	_, err := m.server.Entitled(id)
+	if err == nil {
+		err = m.cfg.Fleet(ctx, c, crm.NodeID(id.Node))
+	}
+	if err != nil {
+		m.log.Debug("a node did not tell how it is", "node", id.Node, "error", err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/autopilot"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/gossip"
 	"github.com/tradepost-crm/tradepost/session"
@@ -153,6 +154,9 @@ func (m *Master) addGossip(list []Member) {
 	}
 }
 
+// Gossip returns the master's part in gossip, nil if it has none.
+func (m *Master) Gossip() *gossip.Gossip { return m.gossip }
+
 // GossipMembers returns the nodes that gossip knows; none without gossip.
 func (m *Master) GossipMembers() []gossip.Member {
 	if m.gossip == nil {
@@ -236,7 +240,8 @@ func (m *Master) TransferLeader(ctx context.Context, id string) error {
 	return m.ledger.transfer(ctx, serverID(n))
 }
 
-// RemovePeer is RemoveNode of the master called id.
+// RemovePeer is RemoveNode of the master called id. The error is of code guard_failed if it is
+// known that no healthy majority would be left.
 func (m *Master) RemovePeer(ctx context.Context, id string) error {
 	n, err := parsePeer("remove master", id)
 	if err != nil {
@@ -244,6 +249,14 @@ func (m *Master) RemovePeer(ctx context.Context, id string) error {
 	}
 	if f, ok := m.facts(n); ok && f.Role != auth.RoleMaster {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "remove master", Item: id, Message: "it is a replica; use `tradepost node remove`"}
+	}
+	if _, err := m.removable(n); err != nil {
+		return err
+	}
+	if health, err := m.Health(ctx); err == nil { // a leader of an earlier release does not tell
+		if err := health.MayLeave(n); err != nil {
+			return err
+		}
 	}
 	return m.RemoveNode(ctx, "admin", n)
 }
@@ -256,11 +269,7 @@ func (m *Master) RemoveNode(ctx context.Context, actor string, n crm.NodeID) err
 	if err != nil {
 		return err
 	}
-	r, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node.remove", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: facts.Record, Seen: facts.Token,
-		Cells: []crm.Input{{Field: crm.NodeStatus, Value: crm.ChoiceValue("removed")}}}}})
-	if err == nil {
-		err = rejected("remove node", r.Outcome)
-	}
+	err = m.setChoice(ctx, "remove", actor, facts, crm.NodeStatus, "removed")
 	if err != nil || facts.Role != auth.RoleMaster {
 		return err
 	}
@@ -308,22 +317,13 @@ func soleVoter(servers []raft.Server, r *session.Roster, n crm.NodeID) bool {
 }
 
 func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
-	tick := time.NewTicker(memberEvery / 4)
-	defer tick.Stop()
-	for {
-		peers, err := m.ListPeers(ctx)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) }) {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeTimeout, Op: "remove node", Item: fmt.Sprintf("node %d", n), Message: "it is marked as removed and will leave Raft when a majority of the masters is there", Err: ctx.Err()}
-		case <-tick.C:
-		}
+	err := m.awaitPeers(ctx, func(peers []Peer) bool {
+		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) })
+	})
+	if err != nil {
+		return &crm.Error{Code: crm.CodeTimeout, Op: "remove node", Item: fmt.Sprintf("node %d", n), Message: "it is marked as removed and will leave Raft when a majority of the masters is there", Err: err}
 	}
+	return nil
 }
 
 // memberLoop makes Raft's configuration what the masters' records say, one step
@@ -376,19 +376,25 @@ func (m *Master) tendMembers(ctx context.Context) error {
 			return m.expel(ctx, n)
 		}
 	}
+	var health autopilot.State
+	if len(servers) > 1 || !s.Facts.Votes { // a lone voter has nothing to judge, every second
+		if health, err = m.OwnHealth(ctx); err != nil {
+			return err
+		}
+	}
 	for _, id := range sortedKeys(s.Roster.Nodes) {
 		n := s.Roster.Nodes[id]
 		if !n.Active || n.Role != auth.RoleMaster || n.Raft == "" {
 			continue
 		}
-		if done, err := m.seat(ctx, n, known[id]); done || err != nil {
+		if done, err := m.seat(ctx, n, known[id], health); done || err != nil {
 			return err
 		}
 	}
 	if leaving(m.node) && !soleVoter(servers, s.Roster, m.node) {
 		return m.expel(ctx, m.node)
 	}
-	return nil
+	return m.reap(ctx, health, s.Roster)
 }
 
 // expel removes a master from Raft. A leader lets another one do that to it.
@@ -402,12 +408,10 @@ func (m *Master) expel(ctx context.Context, n crm.NodeID) error {
 
 // seat takes the next step towards making a master a voter at its address, or a
 // follower that never votes, and reports whether there was one.
-func (m *Master) seat(ctx context.Context, n session.NodeFacts, now raft.Server) (done bool, err error) {
+func (m *Master) seat(ctx context.Context, n session.NodeFacts, now raft.Server, health autopilot.State) (done bool, err error) {
 	switch {
-	case !n.Votes && now.ID != "" && now.Suffrage != raft.Voter && string(now.Address) == n.Raft:
-		return false, nil
-	case !n.Votes && now.ID != "" && now.Suffrage != raft.Voter:
-		m.log.Info("a relay moved", "node", n.Node, "address", n.Raft)
+	case now.ID != "" && now.Suffrage != raft.Voter && string(now.Address) != n.Raft:
+		m.log.Info("a master without a vote moved", "node", n.Node, "address", n.Raft)
 		return true, m.ledger.addNonvoter(ctx, serverID(n.Node), n.Raft)
 	case now.ID == "":
 		ask, cancel := context.WithTimeout(ctx, 2*memberEvery)
@@ -420,7 +424,9 @@ func (m *Master) seat(ctx context.Context, n session.NodeFacts, now raft.Server)
 	case now.Suffrage == raft.Voter && string(now.Address) != n.Raft:
 		m.log.Info("a master moved", "node", n.Node, "address", n.Raft)
 		return true, m.ledger.addVoter(ctx, serverID(n.Node), n.Raft)
-	case now.Suffrage != raft.Voter:
+	case now.Suffrage == raft.Voter && !n.Votes && health.MayLeave(n.Node) == nil:
+		return true, m.unseat(ctx, n.Node)
+	case now.Suffrage != raft.Voter && n.Votes && health.MayVote(n.Node):
 		a, err := m.askMaster(ctx, n.Node)
 		if err != nil || a.Rev+voterLag < m.ledger.head() {
 			return false, nil // not there yet: the next look will tell

@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/gossip"
 	"github.com/tradepost-crm/tradepost/meter"
 	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
@@ -24,13 +23,13 @@ import (
 // they are asked for, but for those that take a question to the leader or a scan.
 type Metrics struct {
 	scrape *meter.Scrape
+	raft   *raftMetrics
 
 	isLeader, hasLeader, term            prometheus.Gauge
 	leaderChanges                        prometheus.Counter
 	decided, applied, appended           prometheus.Histogram
-	snapshot                             *prometheus.HistogramVec
-	commit, batch                        *prometheus.HistogramVec
-	size, freePages, openReads           *prometheus.GaugeVec
+	commit, fsync, batch                 *prometheus.HistogramVec
+	epoch, protocol, level               prometheus.Gauge
 	lagSeconds, lagEntries, appliedIndex prometheus.Gauge
 	connected                            prometheus.Gauge
 	peerLag, peerAge, peerFrozen         *prometheus.GaugeVec
@@ -39,10 +38,9 @@ type Metrics struct {
 	handshakes, conflicts                *prometheus.CounterVec
 	unresolved                           prometheus.Gauge
 	mismatch, frozen, panicked           prometheus.Counter
-	members                              *prometheus.GaugeVec
-	health, backup                       prometheus.Gauge
+	backup                               prometheus.Gauge
 	joins                                *prometheus.CounterVec
-	verified, distrusted                 prometheus.Counter
+	verified, distrusted, forged         prometheus.Counter
 	repairs                              *prometheus.CounterVec
 }
 
@@ -51,6 +49,7 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	attempts := meter.Counters("auth_attempts_total", "Attempts to join or to open a session, by how they ended.", "method", "result")
 	m := &Metrics{
+		raft:          newRaftMetrics(),
 		isLeader:      meter.Gauge("raft_is_leader", "1 if this master leads."),
 		hasLeader:     meter.Gauge("raft_has_leader", "1 if this master knows who leads."),
 		term:          meter.Gauge("raft_term", "Raft's current term."),
@@ -58,14 +57,15 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		decided:       meter.Histogram("raft_commit_duration_seconds", "From proposing an entry to its outcome."),
 		applied:       meter.Histogram("raft_fsm_apply_duration_seconds", "Evaluation of a batch of entries."),
 		appended:      meter.Histogram("raft_log_append_duration_seconds", "An append to the Raft log, with its fsync."),
-		snapshot:      meter.Histograms("raft_snapshot_duration_seconds", "A snapshot taken, sent or installed.", "op"),
 		commit:        meter.Histograms("store_commit_duration_seconds", "Of a bbolt transaction: writing and syncing.", "db"),
+		fsync:         meter.Histograms("store_fsync_duration_seconds", "Of a bbolt transaction: the wait for the disk.", "db"),
+		epoch:         meter.Gauge("replication_epoch", "The Timeline that this node is in; it changes when the masters are restored."),
+		protocol:      meter.Gauge("protocol_version_active", "The newest version of the protocol that this node speaks."),
+		level:         meter.Gauge("feature_level", "The level of decision logic that the masters have activated."),
+		forged:        meter.Counter("audit_witness_failures_total", "Heads of a witness that contradict one which its node announced before."),
 		batch:         meter.Histograms("store_write_batch_size", "Mutations evaluated in one batch.", "db"),
-		size:          meter.Gauges("store_size_bytes", "Size of the file.", "db"),
-		freePages:     meter.Gauges("store_free_pages", "Pages that can be reused.", "db"),
-		openReads:     meter.Gauges("store_open_read_tx", "Read transactions open.", "db"),
-		lagSeconds:    meter.Gauge("replication_lag_seconds", "How long ago this master was known to be where the leader was; +Inf: not since this process started."),
-		lagEntries:    meter.Gauge("replication_lag_entries", "Revs between the leader's head and this master's."),
+		lagSeconds:    meter.Gauge("replication_lag_seconds", "How long ago this node was known to be where the leader was; +Inf: not since this process started."),
+		lagEntries:    meter.Gauge("replication_lag_entries", "Revs between the leader's head and this node's."),
 		appliedIndex:  meter.Gauge("replication_applied_index", "The last Rev committed here."),
 		connected:     meter.Gauge("replication_sessions", "Replicas connected to this master."),
 		peerLag:       meter.Gauges("replication_peer_lag_entries", "Revs between this master's head and the Cursor that a site's replica told last, to whichever master or relay.", "peer_site"),
@@ -81,18 +81,16 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		joins:         attempts.MustCurryWith(prometheus.Labels{"method": "join"}),
 		conflicts:     meter.Counters("conflicts_total", "Edits that met another one, by what became of them.", "entity", "rule"),
 		unresolved:    meter.Gauge("conflict_unresolved", "Entries of the attention list that wait for a person."),
-		mismatch:      meter.Counter("state_hash_mismatch_total", "Comparisons in which the masters' states differed."),
+		mismatch:      meter.Counter("state_hash_mismatch_total", "Comparisons in which states differed: among the masters, or a replica's from theirs."),
 		frozen:        meter.Counter("nodes_frozen_total", "Nodes whose history was found to have forked."),
 		panicked:      meter.Counter("decisions_panicked_total", "Edits rejected because judging them failed."),
-		members:       meter.Gauges("gossip_members", "Nodes that gossip knows.", "state"),
 		verified:      meter.Counter("raft_log_verified_total", "Ranges of the Raft log that were read back and are as the leader wrote them."),
 		distrusted:    meter.Counter("files_distrusted_total", "Times this master found its files damaged or different from the others', and stopped."),
 		backup:        meter.Gauge("backup_timestamp_seconds", "When the last announced backup was taken, in Unix seconds; 0: never."),
-		health:        meter.Gauge("gossip_health_score", "How badly this node keeps up with gossip; 0 is well."),
 	}
-	m.scrape = meter.NewScrape(attempts, m.isLeader, m.hasLeader, m.term, m.leaderChanges, m.decided, m.applied, m.appended, m.snapshot, m.commit, m.batch,
-		m.size, m.freePages, m.openReads, m.lagSeconds, m.lagEntries, m.appliedIndex, m.connected, m.peerLag, m.bytes, m.items, m.refused, m.ack, m.rtt,
-		m.conflicts, m.unresolved, m.mismatch, m.frozen, m.panicked, m.members, m.health, m.backup, m.repairs, m.verified, m.distrusted, m.peerAge, m.peerFrozen)
+	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsync, m.epoch, m.protocol, m.level, m.forged, m.isLeader, m.hasLeader, m.term, m.leaderChanges, m.decided, m.applied, m.appended, m.commit, m.batch,
+		m.lagSeconds, m.lagEntries, m.appliedIndex, m.connected, m.peerLag, m.bytes, m.items, m.refused, m.ack, m.rtt,
+		m.conflicts, m.unresolved, m.mismatch, m.frozen, m.panicked, m.backup, m.repairs, m.verified, m.distrusted, m.peerAge, m.peerFrozen)
 	if reg != nil {
 		reg.MustRegister(m.scrape)
 	}
@@ -112,7 +110,8 @@ func (m *Metrics) observer() observer {
 	return observer{
 		Commit: seconds(m.commit.WithLabelValues("master")), Append: seconds(m.appended), Apply: seconds(m.applied),
 		Batch:    func(_, mutations int) { m.batch.WithLabelValues("master").Observe(float64(mutations)) },
-		Snapshot: seconds(m.snapshot.WithLabelValues("any")), Decided: seconds(m.decided),
+		Stored:   func(c store.CommitStats) { m.fsync.WithLabelValues("master").Observe(c.Write.Seconds()) },
+		Snapshot: m.raft.snapshotTook, Answered: m.raft.answered, Decided: seconds(m.decided),
 		Leader:   func(raft.ServerID) { m.leaderChanges.Inc() },
 		Frozen:   func(crm.NodeID, string) { m.frozen.Inc() },
 		Panicked: func(crm.NodeID, crm.Seq, any) { m.panicked.Inc() },
@@ -150,6 +149,9 @@ func (m *Metrics) attention(r *crm.Record) {
 	if r.Stamp.Rev == r.Entered && r.Value(crm.AttentionKind).Str() != "rejected" {
 		m.conflicts.WithLabelValues(r.Value(crm.AttentionEntity).Str(), r.Value(crm.AttentionKind).Str()).Inc()
 	}
+	if r.Stamp.Rev == r.Entered && r.Value(crm.AttentionCode).Str() == string(crm.CodeTampered) {
+		m.forged.Inc()
+	}
 }
 
 // measure sets the gauges to how this master is now.
@@ -161,18 +163,12 @@ func (m *Master) measure() {
 	if term, err := strconv.ParseFloat(m.ledger.stats()["term"], 64); err == nil {
 		x.term.Set(term)
 	}
-	st := m.ledger.db().Stats()
-	x.size.WithLabelValues("master").Set(float64(st.Bytes))
-	x.freePages.WithLabelValues("master").Set(float64(st.FreePages))
-	x.openReads.WithLabelValues("master").Set(float64(st.OpenReads))
+	x.protocol.Set(float64(m.cfg.Protocol))
 	x.appliedIndex.Set(float64(m.ledger.head()))
 	x.lagSeconds.Set(secondsSince(m.asOf(), m.now()))
 	x.connected.Set(float64(len(m.server.Sessions())))
-	if err := errors.Join(m.measureReplicas(), m.measureBackup()); err != nil {
+	if err := errors.Join(m.measureReplicas(), m.measureState(), x.raft.measure(m.ledger)); err != nil {
 		m.log.Warn("not everything could be measured", "error", err)
-	}
-	if m.gossip != nil {
-		m.measureGossip()
 	}
 }
 
@@ -203,32 +199,16 @@ func (m *Master) measureReplicas() error {
 	return err
 }
 
-func (m *Master) measureGossip() {
-	n := map[gossip.State]int{}
-	for _, g := range m.gossip.Members() {
-		n[g.State]++
-	}
-	for _, s := range []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gossip.Left} {
-		m.cfg.Metrics.members.WithLabelValues(s.String()).Set(float64(n[s]))
-	}
-	m.cfg.Metrics.health.Set(float64(m.gossip.HealthScore()))
-}
-
-// sampleGossip notes the round trips that gossip has measured.
-func (m *Master) sampleGossip() {
-	for _, g := range m.GossipMembers() {
-		if g.RTTKnown {
-			m.cfg.Metrics.rtt.WithLabelValues(g.Site, "gossip").Observe(g.RTT.Seconds())
-		}
-	}
-}
-
-// measureBackup says when the last backup was taken.
-func (m *Master) measureBackup() error {
+// measureState says what the decided state holds of the cluster itself.
+func (m *Master) measureState() error {
 	return m.ledger.db().View(func(tx *store.Tx) error {
-		b, err := session.BackupIn(tx)
+		b, err1 := session.BackupIn(tx)
+		level, err2 := session.LevelIn(tx)
+		lineage, err3 := tx.Lineage()
 		m.cfg.Metrics.backup.Set(float64(b.Millis) / 1000)
-		return err
+		m.cfg.Metrics.level.Set(float64(level))
+		m.cfg.Metrics.epoch.Set(float64(lineage.Timeline))
+		return errors.Join(err1, err2, err3)
 	})
 }
 
@@ -249,3 +229,6 @@ func (m *Master) countOpen() error {
 	m.cfg.Metrics.unresolved.Set(float64(open))
 	return err
 }
+
+// RoundTrips returns the histograms wan_rtt_seconds, by peer_site and proto.
+func (m *Master) RoundTrips() prometheus.ObserverVec { return m.cfg.Metrics.rtt }

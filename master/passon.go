@@ -65,7 +65,7 @@ func (s *stream) askStanding(ctx context.Context, to string) error {
 // ask puts a question to another master and returns the error that is its answer.
 // It is of code unavailable if there is none.
 func (s *stream) ask(ctx context.Context, to string, purpose byte, question func(net.Conn) error) error {
-	heard, err := s.exchange(ctx, to, purpose, question)
+	heard, err := s.exchange(ctx, to, purpose, maxAnswer, question)
 	if err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "ask another master", Item: to, Message: "it did not answer; try again", Err: err}
 	}
@@ -75,7 +75,7 @@ func (s *stream) ask(ctx context.Context, to string, purpose byte, question func
 	return nil
 }
 
-func (s *stream) exchange(ctx context.Context, to string, purpose byte, question func(net.Conn) error) ([]byte, error) {
+func (s *stream) exchange(ctx context.Context, to string, purpose byte, most int, question func(net.Conn) error) ([]byte, error) {
 	c, err := s.open(ctx, to, purpose)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (s *stream) exchange(ctx context.Context, to string, purpose byte, question
 	if err := question(c); err != nil {
 		return nil, err
 	}
-	return readSized(c, maxAnswer)
+	return readSized(c, most)
 }
 
 // maxAnswer bounds the answer to a question, in bytes.

@@ -127,7 +127,7 @@ func (l *ledger) verify(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("verify leader: %w", err)
 	}
-	return l.fsm.wait(ctx, fmt.Sprintf("raft index %d", at), func(p published) bool { return p.at.index >= at })
+	return l.waitIndex(ctx, at)
 }
 
 // commitIndex returns a term and a commit index of it.

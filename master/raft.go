@@ -74,6 +74,8 @@ type ledgerConfig struct {
 	Fatal    func(error)                                              // must end the process; called at most once
 	Observe  observer                                                 //
 
+	Operate func(context.Context, operation) (operated, error) // answers other masters; nil: nobody does
+
 	CommitEvery       time.Duration // longest an evaluated entry stays uncommitted in bbolt, but in a flood; 0 is 20 ms
 	StallAfter        time.Duration // a disk that takes longer is broken; 0 is 10 s
 	StateEvery        time.Duration // of activity between two comparisons of masters; 0 is 10 s
@@ -89,12 +91,16 @@ type observer struct {
 	Append   func(time.Duration)                          // an append to the Raft log
 	Batch    func(entries, mutations int)                 // a batch from Raft
 	Apply    func(time.Duration)                          // the evaluation of a batch
-	Snapshot func(time.Duration)                          // a snapshot taken, installed or sent
+	Snapshot func(op string, took time.Duration)          // op is take, receive or send
 	Decided  func(time.Duration)                          // from propose to its outcome
 	Leader   func(id raft.ServerID)                       // a leader was found, or lost: ""
+	Outcome  func(o crm.Outcome, received time.Time)      // a Mutation was decided, which the leader had received then
 	Frozen   func(node crm.NodeID, reason string)         // a node was frozen
 	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision that panicked and was rejected
 	Diverged func(raftIndex uint64, votes []StateVote)    // masters disagree about the state at a mark
+
+	Answered func(raft.ServerID, time.Duration) // a follower has answered entries
+	Stored   func(store.CommitStats)
 
 	Verified   func()             // a range of the Raft log is as the leader wrote it
 	Distrusted func(reason error) // this master's files are damaged or differ from the others'
@@ -242,7 +248,7 @@ func (l *ledger) open() error {
 	}
 	l.watch = &watchdog{after: l.cfg.StallAfter, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.Log == logMemory}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.Log == logMemory, OnCommit: l.cfg.Observe.Stored}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {
@@ -268,11 +274,13 @@ func (l *ledger) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("listen for masters at %s: %w", l.cfg.Address, err)
 	}
-	l.stream = newStream(l.cfg, lis, &calls{vote: l.vote, seed: l.giveSeed, log: l.logFor, timeline: l.timeline, left: l.left, admit: l.admit, answers: l.answers})
+	l.stream = newStream(l.cfg, lis, &calls{vote: l.vote, seed: l.giveSeed, log: l.logFor, timeline: l.timeline, left: l.left, admit: l.admit, answers: l.answers, operate: l.cfg.Operate})
 	config := l.cfg.raftConfig()
+	config.Logger = raftLoggerUntil(l.cfg.Logger, l.closing)
 	l.trans = newTransport(&raft.NetworkTransportConfig{
 		Stream: l.stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: rpcTimeout, Logger: config.Logger,
 	})
+	l.trans.answered = l.cfg.Observe.Answered
 	l.log = newVerifiedLog(l.log, l.trans.leads, l.cfg.Observe.verified, l.fatal)
 	log := &guardedLog{logStore: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, leads: l.trans.leads, fatal: l.fatal}
 	cache, err := raft.NewLogCache(256, log)
@@ -414,6 +422,11 @@ func (l *ledger) changed() <-chan struct{} { return l.fsm.published().changed }
 // waitRev returns once the head is at least rev.
 func (l *ledger) waitRev(ctx context.Context, rev crm.Rev) error {
 	return l.fsm.wait(ctx, fmt.Sprintf("rev %d", rev), func(p published) bool { return p.rev >= rev })
+}
+
+// waitIndex is waitRev for an entry of the log, which may have made no Rev.
+func (l *ledger) waitIndex(ctx context.Context, index uint64) error {
+	return l.fsm.wait(ctx, fmt.Sprintf("raft index %d", index), func(p published) bool { return p.at.index >= index })
 }
 
 // bootstrap makes the first configuration. The error is of code already_exists

@@ -38,7 +38,7 @@ type fsm struct {
 func newFSM(cfg ledgerConfig, data *store.DB, watch *watchdog, fatal func(error)) (*fsm, error) {
 	o := cfg.Observe
 	core, err := loadFSM(FSMConfig{Level: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
-		Observe: FSMObserver{Commit: o.Commit, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
+		Observe: FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
 	return &fsm{FSM: core, every: cfg.CommitEvery, observe: o, work: make(chan struct{}, 1), hurry: make(chan struct{}, 1)}, err
 }
 

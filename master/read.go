@@ -217,7 +217,6 @@ func (m *Master) lookBehind(ctx context.Context) {
 	} else {
 		m.cfg.Metrics.lagEntries.Set(float64(max(rev, m.ledger.head()) - m.ledger.head()))
 	}
-	m.sampleGossip()
 }
 
 // waitFor returns when ok holds of the committed state. It is asked again after

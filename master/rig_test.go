@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
@@ -83,7 +84,7 @@ func inRig(t *testing.T, masters int, fn func(*testing.T, *rig)) {
 
 func newRig(t *testing.T, masters int, edit func(n int, c *Config)) *rig {
 	t.Helper()
-	matrix, err := wansim.World().Subset("Frankfurt", "Paris", "Amsterdam", "Madrid", "Warsaw")
+	matrix, err := wan.World().Subset("Frankfurt", "Paris", "Amsterdam", "Madrid", "Warsaw")
 	if err != nil {
 		t.Fatal(err)
 	}

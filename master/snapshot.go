@@ -93,7 +93,7 @@ func (s *snapshots) stream(tx *store.Tx) *streaming {
 		defer close(out.done)
 		_, err := tx.WriteTo(w)
 		w.CloseWithError(errors.Join(err, tx.Rollback()))
-		s.took(start)
+		s.took("send", start)
 	}()
 	return out
 }
@@ -105,9 +105,9 @@ func (s *streaming) Close() error {
 	return err
 }
 
-func (s *snapshots) took(start time.Time) {
+func (s *snapshots) took(op string, start time.Time) {
 	if s.observe.Snapshot != nil {
-		s.observe.Snapshot(time.Since(start))
+		s.observe.Snapshot(op, time.Since(start))
 	}
 }
 
@@ -145,10 +145,11 @@ func (k *sink) Write(b []byte) (n int, err error) {
 
 // Close completes the snapshot.
 func (k *sink) Close() error {
-	defer k.store.took(k.start)
 	if k.file == nil {
+		defer k.store.took("take", k.start)
 		return k.store.fsm.witness(k.meta)
 	}
+	defer k.store.took("receive", k.start)
 	if err := errors.Join(k.file.Sync(), k.file.Close()); err != nil {
 		return errors.Join(err, os.Remove(k.store.path()))
 	}

@@ -21,12 +21,13 @@ import (
 // The first byte on a connection between ledgers says what it is for. Before it
 // a restored cluster's masters say which timeline they are of.
 const (
-	connRaft     = 'R' // hashicorp/raft's own calls follow
-	connVote     = 'V' // one vote follows: see sendVote
-	connSeed     = 'S' // a master that joins asks for records: see seed.go
-	connEntry    = 'E' // one entry to be logged follows: see sendEntry
-	connStanding = 'M' // a master asks whether it still is one: see askStanding
-	connTimeline = 'T' // a timeline follows, 8 bytes big-endian, and then one of the above
+	connRaft      = 'R' // hashicorp/raft's own calls follow
+	connVote      = 'V' // one vote follows: see sendVote
+	connSeed      = 'S' // a master that joins asks for records: see seed.go
+	connEntry     = 'E' // one entry to be logged follows: see sendEntry
+	connStanding  = 'M' // a master asks whether it still is one: see askStanding
+	connOperation = 'O' // an operation follows: see sendOperation
+	connTimeline  = 'T' // a timeline follows, 8 bytes big-endian, and then one of the above
 )
 
 // handshakeTimeout bounds the time from accepting a connection to its first byte.
@@ -62,6 +63,8 @@ type calls struct {
 	left     func(restored uint64) bool               // whether a restore has left the timeline that a master names so
 	admit    func(crm.NodeID) error                   // judges who calls
 	answers  func(addr string, n crm.NodeID) error    // judges who answers at an address
+
+	operate func(context.Context, operation) (operated, error)
 }
 
 // newStream starts to accept. The caller calls closeAll. Without calls it takes
@@ -209,6 +212,8 @@ func (s *stream) serve(ctx context.Context, c *tracked, purpose byte) (passed bo
 		return false, s.takeVote(ctx, c)
 	case purpose == connEntry && s.calls.log != nil:
 		return false, s.takeEntry(ctx, c)
+	case purpose == connOperation && s.calls.operate != nil:
+		return false, s.takeOperation(ctx, c)
 	case purpose != connRaft:
 		return false, nil
 	}

@@ -20,7 +20,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "hidden fields that are shown", File: "access/role.go", Package: "httpapi", Test: "TestRights_EveryChannelAgrees",
-		Old: "return g.reach[Read] != None && (f == nil || !slices.Contains(g.closed[Read], f.ID))", New: "return g.reach[Read] != None",
+		Old: "f == nil || !slices.Contains(g.closed[Read], f.ID) && !(nameless", New: "f == nil || !(nameless",
 	},
 	{
 		Name: "shown to who has seen too much", File: "httpapi/witness.go", Package: "httpapi", Test: "TestInsider",

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -19,15 +20,19 @@ import (
 // apiConfig says what this node's HTTP server can do.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		Node: n.API(), Self: n.id.Node, Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Role: string(n.id.Role), Authenticate: n.authenticate, Members: n.members, Check: n.check, Wan: n.env.Wan, Jobs: n.jobs, Audit: n.audit, Watch: n.watch, Tokens: n.tokens, Uses: n.uses, Gate: n.gate, Keys: n.keys,
-		App: web.Files(), Registry: n.registry, Load: n.set.Load, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
+		Node: n.API(), Self: n.id.Node, Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Role: string(n.id.Role), Authenticate: n.authenticate, Members: n.members, Check: n.check, Wan: n.env.Wan, Jobs: n.jobs, Audit: n.audit, VerifyAudit: n.verifyAudit, Watch: n.watch, Tokens: n.tokens, Uses: n.uses, Gate: n.gate, Portal: n.portal, Keys: n.keys,
+		Prober: n.prober, App: web.Files(), Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
 	}
+	c.Peering = peering{n}
+	n.addMail(&c)
+	c.Hints = n.hints
 	if n.replica != nil {
 		c.Outbox, c.Locked = n.outbox, func() error { return n.lease.allow(auth.Locked) }
 		return c
 	}
+	c.Masters = operator{n.master, n}
 	c.CreateToken, c.Thaw = n.createToken, n.master.Thaw
-	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup}
+	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup, Scheduler: n.backups}
 	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, Transfer: n.master.TransferLeader}
 	return c
 }
@@ -48,31 +53,45 @@ func (n *Node) authenticate(header string) (string, error) {
 // members returns what this node knows of the others: by gossip, and a master by the
 // log and the sessions, a replica by its own session.
 func (n *Node) members(ctx context.Context) ([]httpapi.Member, error) {
-	known := map[crm.NodeID]httpapi.Member{}
-	for _, g := range n.gossiped() {
-		m := httpapi.Member{Node: crm.NodeID(g.Node), State: g.State.String(), Since: g.Since, Heard: g.Since}
-		if g.State == gossip.Alive {
-			m.Heard = n.env.Now()
-		}
-		if g.RTTKnown {
-			m.RTT = g.RTT
-		}
-		known[m.Node] = m
-	}
 	others := n.inSession
 	if n.master != nil {
 		others = n.byMaster
 	}
 	list, err := others(ctx)
+	known := withGossip(list, n.gossiped())
+	now := n.env.Now()
+	for _, t := range n.fleet.known(now, false) {
+		m := known[t.Node]
+		m.Node, m.Vitals, m.Told = t.Node, &t.Vitals, t.heard
+		if m.Told.After(m.Heard) {
+			m.Heard = m.Told
+		}
+		m.Silent = now.Sub(m.Heard) > n.fleet.silence(n.master == nil || t.Vitals.Above != "" || t.Vitals.Trouble != "")
+		known[t.Node] = m
+	}
+	own, failed := n.vitals(ctx)
+	self := known[n.id.Node]
+	self.Node, self.Vitals, self.Told = n.id.Node, &own, now
+	known[n.id.Node] = self
+	return slices.Collect(maps.Values(known)), errors.Join(err, failed)
+}
+
+// withGossip adds what gossip knows to the members. It does not count as hearing of them: it has a port of its own, and
+// may pass where no edit does.
+func withGossip(list []httpapi.Member, gossiped []gossip.Member) map[crm.NodeID]httpapi.Member {
+	known := map[crm.NodeID]httpapi.Member{}
 	for _, m := range list {
-		g := known[m.Node]
-		m.State, m.Since, m.RTT = g.State, g.Since, cmp.Or(g.RTT, m.RTT)
-		if g.Heard.After(m.Heard) {
-			m.Heard = g.Heard
+		known[m.Node] = m
+	}
+	for _, g := range gossiped {
+		m := known[crm.NodeID(g.Node)]
+		m.Node, m.State, m.Since = crm.NodeID(g.Node), g.State.String(), g.Since
+		if g.RTTKnown {
+			m.RTT = cmp.Or(g.RTT, m.RTT)
 		}
 		known[m.Node] = m
 	}
-	return slices.Collect(maps.Values(known)), err
+	return known
 }
 
 func (n *Node) gossiped() []gossip.Member {
@@ -159,7 +178,7 @@ func (n *Node) peers(ctx context.Context) ([]httpapi.Peer, error) {
 	list, err := n.master.ListPeers(ctx)
 	out := make([]httpapi.Peer, 0, len(list))
 	for _, p := range list {
-		out = append(out, httpapi.Peer{ID: p.ID, Address: p.Address, Suffrage: p.Suffrage, Leader: p.Leader})
+		out = append(out, httpapi.Peer{ID: p.ID, Address: p.Address, Suffrage: p.Suffrage, Leader: p.Leader, Stale: p.Stale})
 	}
 	return out, err
 }

@@ -1,50 +1,106 @@
 package node
 
 import (
-	"errors"
-	"io"
+	"cmp"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"filippo.io/age"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
-// What bears a backup's name is a backup: nothing is left of one that could not
-// be written whole, and one that is there is not replaced.
-func TestSaveBackup_KeepsNothingHalfDone(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "b.db")
-	for name, c := range map[string]struct {
-		write func(io.Writer) error
-		want  crm.Code
-	}{
-		"interrupted": {func(w io.Writer) error {
-			_, err := w.Write(make([]byte, 1<<16))
-			return errors.Join(err, &crm.Error{Code: crm.CodeUnavailable, Message: "cut"})
-		}, crm.CodeUnavailable},
-		"disk full":        {func(io.Writer) error { return &os.PathError{Op: "write", Path: path, Err: syscall.ENOSPC} }, crm.CodeDiskFull},
-		"not a backup":     {func(w io.Writer) error { _, err := w.Write(make([]byte, 1<<16)); return err }, crm.CodeCorrupt},
-		"nothing was sent": {func(io.Writer) error { return nil }, crm.CodeCorrupt},
-	} {
-		if _, err := SaveBackup(t.Context(), path, c.write); crm.CodeOf(err) != c.want {
-			t.Errorf("%s: %v, want code %s", name, err, c.want)
+func TestRoomForBackup(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("free space is known on Linux only")
+	}
+	if err := roomForBackup(t.TempDir(), 1<<61); crm.CodeOf(err) != crm.CodeDiskFull {
+		t.Errorf("a backup that is larger than the disk: %v", err)
+	}
+}
+
+// The master's disk is lost whole. What is left is the target, the private key, and a branch.
+func TestBackup_BringsBackALostMaster(t *testing.T) {
+	ctx := t.Context()
+	hq, branch := newPair(t)
+	key, err := age.GenerateX25519Identity()
+	must(t, err)
+	s := hq.set
+	s.Backup.Target, s.Backup.Recipients = t.TempDir(), []string{key.Recipient().String()}
+	scheduler, err := backup.NewScheduler(hq.backupConfig(s.Backup, backup.NewMetrics(prometheus.NewRegistry())))
+	must(t, err)
+	made, err := scheduler.Backup(ctx)
+	must(t, err)
+	target, err := backup.Open(s.Backup, nil)
+	must(t, err)
+
+	forged := made.Manifest
+	forged.Rev++
+	if _, err := Unpack(ctx, target, forged, []byte(key.String()), t.TempDir(), quiet); crm.CodeOf(err) != crm.CodeCorrupt {
+		t.Errorf("a manifest that claims more than the snapshot holds: %v", err)
+	}
+	later := Env{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
+	old, err := Unpack(ctx, target, made.Manifest, []byte(key.String()), t.TempDir(), later)
+	must(t, err)
+	if _, _, err := credentials(Settings{Dir: old.Dir}, hq.id, later); err != nil {
+		t.Errorf("a backup that has outlived its certificate: %v", err)
+	}
+	u, err := Unpack(ctx, target, made.Manifest, []byte(key.String()), t.TempDir(), quiet)
+	must(t, err)
+	if exists(filepath.Join(u.Dir, "seal.key")) || exists(filepath.Join(u.Dir, "keyring")) {
+		t.Error("the backup holds keys of sealed fields")
+	}
+
+	_, err = branch.api.Create(ctx, "account", httpapi.Fields{"name": "Zenith after the backup"}, 0)
+	must(t, err)
+	hasZenith := func() error {
+		_, err := hq.master.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+			hits, err := r.Search("zenith", []*crm.Entity{r.Schema().Entity("account")}, 1)
+			if err == nil && len(hits) == 0 {
+				return &crm.Error{Code: crm.CodeNotFound, Message: "the master lacks the branch's account"}
+			}
+			return err
+		})
+		return err
+	}
+	eventually(t, hasZenith)
+	_, err = hq.master.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+		_, err := compareWith(u.Snapshot, r)
+		return err
+	})
+	if crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), "territory") {
+		t.Errorf("the comparison of a drill overlooks a record: %v", err)
+	}
+
+	hq.stop()
+	must(t, os.RemoveAll(s.Dir))
+	must(t, os.Mkdir(s.Dir, 0o700))
+	user := cmp.Or(os.Geteuid(), 65532) // root restores for the user of the unit
+	if err := os.Chown(s.Dir, user, -1); err != nil {
+		user = os.Geteuid()
+	}
+	must(t, u.GiveIdentity(s.Dir))
+	for _, name := range []string{"node.json", "ca.key"} {
+		if info, err := os.Stat(s.path(name)); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != user {
+			t.Errorf("%s is not of the directory's owner: %v", name, err)
 		}
-		if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
-			t.Errorf("%s: %v is left, %v", name, left, err)
-		}
 	}
-	if err := os.WriteFile(path, []byte("the last good one"), 0o600); err != nil {
-		t.Fatal(err)
+	stray, err := os.MkdirTemp(s.Dir, unpackedDir)
+	must(t, err)
+	_, err = Restore(ctx, s, u.Snapshot, quiet)
+	must(t, err)
+	hq = run(t, s)
+	if exists(stray) {
+		t.Error("what a killed restore had unpacked is still there")
 	}
-	if _, err := SaveBackup(t.Context(), path, func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeExists {
-		t.Errorf("over a file: %v", err)
-	}
-	if b, err := os.ReadFile(path); err != nil || string(b) != "the last good one" {
-		t.Errorf("the file is %q now, %v", b, err)
-	}
-	if _, err := SaveBackup(t.Context(), filepath.Join(dir, "none", "b.db"), func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("in no directory: %v", err)
-	}
+	eventually(t, hasZenith)
 }

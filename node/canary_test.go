@@ -89,7 +89,7 @@ func TestCanaries(t *testing.T) {
 	must(t, branch.api.SetPassword(ctx, made.Item.ID, password))
 	invited, err := branch.api.Create(ctx, "user", httpapi.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
 	must(t, err)
-	invitation, err := branch.api.Invite(ctx, invited.Item.ID, false)
+	invitation, err := branch.api.Invite(ctx, invited.Item.ID, false, false)
 	must(t, err)
 	_, link, _ := strings.Cut(invitation.Path, "=")
 	given, err := branch.api.GiveToken(ctx, "user", made.Item.ID)

@@ -26,11 +26,16 @@ type Identity struct {
 	Masters   []string   `json:"masters"`              // sync addresses known when it joined
 	RaftPeers []string   `json:"raft_peers,omitempty"` // of a master: the others' Raft addresses when it joined
 	Bootstrap bool       `json:"bootstrap,omitempty"`  // the first master, which starts the cluster
+	City      string     `json:"city,omitempty"`       // given when it was made; it counts while the settings name none
+	Country   string     `json:"country,omitempty"`    // of that city
 }
 
 func dirError(op, item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: fmt.Sprintf(format, args...)}
 }
+
+// Exists reports whether a node has been made in dir, or may have been: it cannot be looked into.
+func Exists(dir string) bool { return !missing(filepath.Join(dir, "node.json")) }
 
 // prepareDir makes the directory and refuses one that holds a node already.
 func prepareDir(op, dir string) error {

@@ -25,6 +25,10 @@ type Env struct {
 	Version      string                                                   // of the build, for the metrics
 	Logger       *slog.Logger
 	Fatal        func(error) // a broken invariant or a stalled disk: ends the process
+
+	// Restartable returns why the program would not start if it were run anew now. nil: nobody
+	// would do that, so Run never returns ErrRestart.
+	Restartable func(context.Context) error
 }
 
 // real fills what is not given.

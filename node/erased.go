@@ -56,9 +56,30 @@ func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env En
 	if err != nil || len(persons) == 0 {
 		return 0, err
 	}
+	err = isolated(ctx, s, id, dir, env, func(m *master.Master) error {
+		for _, who := range persons {
+			edits, err := erasing(ctx, m, who, env)
+			if err != nil {
+				return err
+			}
+			for _, req := range edits {
+				if err := decided(ctx, m, req); err != nil {
+					return err
+				}
+			}
+			again += min(1, len(edits))
+		}
+		return nil
+	})
+	return again, err
+}
+
+// isolated runs the restored files in dir as the master of s.Dir, without any network, and calls use
+// once it leads.
+func isolated(ctx context.Context, s Settings, id Identity, dir string, env Env, use func(*master.Master) error) (err error) {
 	ca, cert, err := credentials(s, id, env)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -70,7 +91,7 @@ func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env En
 		Now:    env.Now, Rand: env.Rand, // it logs nothing: what goes wrong is returned
 	})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	ran := make(chan error, 1)
 	go func() { ran <- m.Run(ctx) }()
@@ -79,21 +100,9 @@ func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env En
 		err = errors.Join(err, <-ran, m.Close())
 	}()
 	if err := awaitReady(ctx, m); err != nil {
-		return 0, err
+		return err
 	}
-	for _, who := range persons {
-		edits, err := erasing(ctx, m, who, env)
-		if err != nil {
-			return again, err
-		}
-		for _, req := range edits {
-			if err := decided(ctx, m, req); err != nil {
-				return again, err
-			}
-		}
-		again += min(1, len(edits))
-	}
-	return again, nil
+	return use(m)
 }
 
 func awaitReady(ctx context.Context, m *master.Master) error {

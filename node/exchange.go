@@ -122,6 +122,16 @@ func belong(s Settings, name string) error {
 	})
 }
 
+// belongIfThere is belong for those of the files that exist.
+func belongIfThere(dir string, names ...string) (err error) {
+	for _, name := range names {
+		if s := (Settings{Dir: dir}); exists(s.path(name)) {
+			err = errors.Join(err, belong(s, name))
+		}
+	}
+	return err
+}
+
 // finish puts the files in place that a restore or promotion has decided on. It
 // returns nil if there are none.
 func finish(s Settings) (*exchange, error) {

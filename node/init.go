@@ -36,7 +36,7 @@ func Init(_ context.Context, o InitOptions, env Env) (Identity, error) {
 	if err := prepareDir(op, dir); err != nil {
 		return Identity{}, err
 	}
-	id := Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true}
+	id := Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country}
 	if err := writeFirst(dir, id, env); err != nil {
 		return Identity{}, fmt.Errorf("%s: %w", op, err)
 	}

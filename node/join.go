@@ -51,7 +51,7 @@ func Join(ctx context.Context, s Settings, role auth.Role, joinString string, en
 	if err != nil {
 		return Identity{}, fmt.Errorf("join: the master's certificate: %w", err)
 	}
-	return writeJoined(s.Dir, role.Joined(), got, n, env)
+	return writeJoined(s, role.Joined(), got, n, env)
 }
 
 // askAny tries the endpoints until one answers. A refusal ends the search: it
@@ -102,8 +102,9 @@ func askAt(ctx context.Context, addr string, config *tls.Config, ask *syncproto.
 	return nil, fmt.Errorf("the master answered with a %s frame", f.Kind())
 }
 
-func writeJoined(dir string, role auth.Role, got *syncproto.Joined, n *auth.Node, env Env) (Identity, error) {
-	id := Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters}
+func writeJoined(s Settings, role auth.Role, got *syncproto.Joined, n *auth.Node, env Env) (Identity, error) {
+	dir := s.Dir
+	id := Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters, City: s.City, Country: s.Country}
 	for _, p := range got.RaftPeers {
 		id.RaftPeers = append(id.RaftPeers, p.Address)
 	}

@@ -174,6 +174,18 @@ func (n *Node) askForKeys(ctx context.Context, addr string) error {
 func takeKeys(ctx context.Context, addr string, config *tls.Config, env Env, into ...*keyring.Keeper) error {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
+	return converse(ctx, addr, config, env, func(c *tls.Conn) error {
+		for _, k := range into {
+			if err := k.Take(c); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// converse calls the node at an address, whom config makes sure of, and has fn speak with it until ctx ends.
+func converse(ctx context.Context, addr string, config *tls.Config, env Env, fn func(*tls.Conn) error) error {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
 		return err
@@ -185,12 +197,7 @@ func takeKeys(ctx context.Context, addr string, config *tls.Config, env Env, int
 	if err := c.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	for _, k := range into {
-		if err := k.Take(c); err != nil {
-			return err
-		}
-	}
-	return nil
+	return fn(c)
 }
 
 // forgetKeys destroys the keys of the records that erasures name, and notes who was erased. The
@@ -228,6 +235,23 @@ type edge struct {
 // Commit is that of the node. The error has a code of package seal, and nothing was taken, if a
 // value cannot be sealed.
 func (e edge) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	req, err := e.sealed(ctx, req)
+	if err != nil {
+		return crm.Receipt{}, err
+	}
+	return e.Node.Commit(ctx, req)
+}
+
+// Try is that of the node, as Commit is.
+func (e edge) Try(ctx context.Context, req crm.Request) (crm.Decision, error) {
+	req, err := e.sealed(ctx, req)
+	if err != nil {
+		return crm.Decision{}, err
+	}
+	return e.Node.Try(ctx, req)
+}
+
+func (e edge) sealed(ctx context.Context, req crm.Request) (crm.Request, error) {
 	_, err := e.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) (err error) {
 		at := e.n.keys.Edge(r, e.n.id.Site)
 		if err := at.Guards(req.Guards); err != nil {
@@ -236,10 +260,7 @@ func (e edge) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) 
 		req.Ops, err = at.Ops(req.Ops)
 		return err
 	})
-	if err != nil {
-		return crm.Receipt{}, err
-	}
-	return e.Node.Commit(ctx, req)
+	return req, err
 }
 
 // ImportKeys brings exported keys to the master in dir, which must be stopped: without those of the
@@ -281,7 +302,7 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return k.Bring(escrow, identity, erased)
+	return errors.Join(k.Bring(escrow, identity, erased), belongIfThere(dir, sealRing, keyring.KeyFile))
 }
 
 // sealRing is the file of the keys of sealed fields.

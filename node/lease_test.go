@@ -81,6 +81,12 @@ func TestLease_Over(t *testing.T) {
 	user, err := lisbon.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon"}, 0)
 	must(t, err)
 	must(t, lisbon.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
+	eventually(t, func() error {
+		if !lisbon.lease.look().known {
+			return errors.New("the first lease has not come")
+		}
+		return nil
+	})
 	master.stop()
 	eventually(t, func() error { // what has come may hold another lease
 		if lisbon.replica.Status().Connected {

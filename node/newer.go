@@ -48,7 +48,7 @@ func NoNewer(s Settings, from string) error {
 	if err != nil || rev <= b.Rev || own.Common(crm.Lineage{Timeline: b.Timeline}) < b.Rev {
 		return nil
 	}
-	advice := "if no other master is left, `tradepost promote` keeps them"
+	advice := "if no other master is left, `tradepost operator raft recover` keeps them"
 	switch {
 	case own.Timeline != b.Timeline:
 		advice = "it was restored from there before, and `tradepost serve` runs it"

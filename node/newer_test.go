@@ -27,7 +27,7 @@ func TestNoNewer(t *testing.T) {
 	must(t, m.Master().Announce(t.Context(), later))
 	m.stop()
 	err = NoNewer(s, backup)
-	if crm.CodeOf(err) != CodeNewerHere || !strings.Contains(err.Error(), "`tradepost promote` keeps them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", later.Rev)) {
+	if crm.CodeOf(err) != CodeNewerHere || !strings.Contains(err.Error(), "`tradepost operator raft recover` keeps them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", later.Rev)) {
 		t.Errorf("newer records: %v", err)
 	}
 	must(t, os.WriteFile(s.path("distrusted"), nil, 0o600))

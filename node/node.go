@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/gossip"
 	"github.com/tradepost-crm/tradepost/httpapi"
@@ -26,8 +28,10 @@ import (
 	"github.com/tradepost-crm/tradepost/keyring"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/meter"
+	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/signin"
+	"github.com/tradepost-crm/tradepost/tracing"
 	"github.com/tradepost-crm/tradepost/vault"
 )
 
@@ -45,6 +49,7 @@ type Node struct {
 	replica    *replica.Replica
 	gossip     *gossip.Gossip // a replica's; a master runs its own
 	registry   *prometheus.Registry
+	tracer     *tracing.Tracer // nil: no collector is named
 	tokens     *auth.Tokens
 	uses       *auth.Uses
 	audit      *audit.Log     // nil without HTTP
@@ -52,13 +57,19 @@ type Node struct {
 	cert       *auth.Node     // shown to other nodes
 	ca         *x509.Certificate
 	lease      *lease // a replica's
+	prober     *probe.Prober
 	jobs       *jobs.Jobs
-	gate       *signin.Gate // nil without HTTP
+	gate       *signin.Gate   // nil without HTTP
+	portal     *signin.Portal // nil without HTTP
 	keys       *keyring.Keeper
 	noting     sync.Mutex      // held by who adds to the list of erased persons
 	talk       *keyring.Keeper // keys of gossip
 	joinedWith []byte          // key of gossip that the node was given when it joined; nil: it does not gossip
 	askKeys    *tls.Config     // client side of asking another node for keys
+	backups    *backup.Scheduler
+	rollouts   rollouts
+	fleet      fleet
+	orders     orders
 	http       *httpapi.Server
 	lis        net.Listener
 }
@@ -75,6 +86,9 @@ func Open(s Settings, env Env) (*Node, error) {
 		return nil, err
 	}
 	defer release()
+	if s.City == "" {
+		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
+	}
 	n := &Node{id: id, set: s, env: env, registry: prometheus.NewRegistry()}
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -84,6 +98,7 @@ func Open(s Settings, env Env) (*Node, error) {
 	if err := n.open(); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
+	readings{n}.register()
 	return n, nil
 }
 
@@ -100,8 +115,10 @@ func (n *Node) open() error {
 		return err
 	}
 	n.cert, n.ca = cert, ca
-	n.watchCertificate()
 	n.watchGossipKey()
+	if err := n.openTracer(); err != nil {
+		return err
+	}
 	if err := vault.MustBeOpen(n.set.Dir); err != nil {
 		return err
 	}
@@ -121,11 +138,16 @@ func (n *Node) open() error {
 		return err
 	}
 	if n.id.Role == auth.RoleMaster {
-		err = n.openMaster(cert)
+		if err = n.openMaster(cert); err == nil {
+			err = n.openBackups()
+		}
 	} else {
 		if err = n.openReplica(cert, ca); err == nil {
 			err = n.openLease(ca)
 		}
+	}
+	if err == nil {
+		err = n.openProber()
 	}
 	if err != nil || n.env.NoHTTP {
 		return err
@@ -143,6 +165,7 @@ func (n *Node) open() error {
 		return err
 	}
 	api := n.apiConfig()
+	api.Rollouts = n.rollouts.open(n)
 	api.Sign = cert.State
 	n.http, err = httpapi.New(api)
 	return err
@@ -169,11 +192,19 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.gossip != nil {
 		loops = append(loops, n.gossip.Run)
 	}
+	if n.tracer != nil {
+		loops = append(loops, n.tracer.Run)
+	}
+	if n.backups != nil {
+		loops = append(loops, n.backups.Run)
+	}
 	if n.jobs != nil {
 		loops = append(loops, n.jobs.Run)
 	}
 	if n.http != nil {
-		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall)
+		n.orders.begin(ctx, n)
+		loops = append(loops, n.orders.run, n.rollouts.run)
+		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.keepTold, n.prober.Run)
 	}
 	n.announce()
 	stopped := context.AfterFunc(ctx, func() { n.log().Info("the node is stopping") })

@@ -49,7 +49,12 @@ type running struct {
 
 func run(t *testing.T, s Settings) *running {
 	t.Helper()
-	n, err := Open(s, quiet)
+	return runIn(t, s, quiet)
+}
+
+func runIn(t *testing.T, s Settings, env Env) *running {
+	t.Helper()
+	n, err := Open(s, env)
 	must(t, err)
 	token, err := n.AdminToken()
 	must(t, err)

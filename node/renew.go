@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -17,11 +15,6 @@ const (
 	// renewTimeout bounds what a renewal may take.
 	renewTimeout = time.Minute
 )
-
-func (n *Node) watchCertificate() {
-	n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "certificate_seconds", Help: "How long this node's certificate still holds. It is renewed when a third of its time is left."},
-		func() float64 { return n.cert.Ends().Sub(n.env.Now()).Seconds() }))
-}
 
 // keepCertificate renews the node's certificate in time, until ctx ends.
 func (n *Node) keepCertificate(ctx context.Context) error {

@@ -40,8 +40,11 @@ func (n *Node) openMaster(cert *auth.Node) error {
 		SyncAddress: advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
 		HTTPAddress: advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP),
 		Preset:      n.set.Preset, LogStore: n.set.RaftLog, Protocol: n.set.Protocol, Gossip: g, Witness: n.witness(),
-		Stock: catalog.Missing, Keys: n.giveKeys, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Fatal: n.env.Fatal,
+		Stock: catalog.Missing, Keys: n.giveKeys, Fleet: n.answerPeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
+	if err == nil {
+		n.watchAutopilot()
+	}
 	return err
 }
 
@@ -63,7 +66,7 @@ func (n *Node) sameRaftLog() error {
 // bootstrap starts the cluster the first time its first master runs, and then
 // forgets that there was something to start.
 func (n *Node) bootstrap(ctx context.Context) error {
-	stock := slices.Concat(catalog.Requests("cluster"), []crm.Request{catalog.Records("cluster"), catalog.PrivacyRecords("cluster")}, catalog.Roles("cluster"))
+	stock := slices.Concat(catalog.Requests("cluster"), []crm.Request{catalog.Records("cluster"), catalog.PrivacyRecords("cluster")}, catalog.Dashboards("cluster"), catalog.Roles("cluster"))
 	if err := n.master.Bootstrap(ctx, master.Initial{Catalogue: stock}); err != nil {
 		if ctx.Err() != nil {
 			return nil // the next run goes on with it
@@ -87,9 +90,10 @@ func (n *Node) relay(cert *auth.Node, ca *x509.Certificate) *replica.Relay {
 	return &replica.Relay{
 		Listen:  func() (net.Listener, error) { return n.env.Listen(n.set.Listen.Sync) },
 		Address: advertised(n.set.Advertise.Sync, n.set.Listen.Sync),
-		TLS:     auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys),
+		TLS:     auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
 		Link:    auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
 		Keys:    n.giveKeys,
+		Fleet:   n.answerPeer,
 	}
 }
 
@@ -106,7 +110,7 @@ func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
 	n.replica, err = replica.Open(replica.Config{
 		Dir: n.set.data(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
 		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.set.Protocol, Relay: n.relay(cert, ca),
-		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Purge: n.purge, Witness: n.witness(),
+		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purge, Witness: n.witness(),
 	})
 	return err
 }

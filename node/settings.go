@@ -17,8 +17,11 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/insider"
+	"github.com/tradepost-crm/tradepost/mail"
+	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/vault"
 )
@@ -40,6 +43,7 @@ type Settings struct {
 	LogLevel    string         `yaml:"log_level"`    // debug, info (default), warn, error
 	LogFormat   string         `yaml:"log_format"`   // text (default) or json
 	OpenMetrics bool           `yaml:"open_metrics"` // serve /metrics without a token
+	Traces      Traces         `yaml:"traces"`       // where OpenTelemetry traces go
 	WebCert     string         `yaml:"web_cert"`     // PEM file with the certificate of the HTTP port; it and WebKey are read again when they change
 	WebKey      string         `yaml:"web_key"`      // PEM file with its private key
 	WebProxy    bool           `yaml:"web_proxy"`    // serve HTTP without TLS also to other machines, because a proxy in front has it
@@ -48,8 +52,15 @@ type Settings struct {
 	AuditMB     int            `yaml:"audit_mb"`     // what the record of who saw and did what may take, before its oldest entries go; default 4096, 0: all are kept
 	Watch       insider.Policy `yaml:"watch"`        // how many different records somebody may see in an hour
 	Load        int            `yaml:"load"`         // records a second that the node looks at for one user, connector or address, over a minute; default 50000, 0: no limit
+	FileMB      int            `yaml:"file_mb"`      // the longest file that people may attach to a record here; default 10
 	Scrub       Scrub          `yaml:"scrub"`        // background verification of the node's files
+	WAN         probe.Settings `yaml:"wan"`          // measuring the lines to other nodes, and where clients are
 	SignIn      SignIn         `yaml:"sign_in"`      // of people
+	Company     Company        `yaml:"company"`      // whom the cluster belongs to
+	WebAddress  string         `yaml:"web_address"`  // as people reach this node in a browser, https://lisbon.example.com; links in letters begin with it
+	Mail        mail.Settings  `yaml:"mail"`         // by which server the node writes to people
+
+	Backup backup.Settings `yaml:"backup"` // of a master: where to, for whom, how often
 }
 
 // Scrub says how the node verifies its files in the background. It reads a little
@@ -71,10 +82,10 @@ type Addresses struct {
 // says otherwise.
 func DefaultSettings() Settings {
 	return Settings{
-		Dir: "tradepost-data", Preset: "region", RaftLog: "wal", LogLevel: "info", LogFormat: "text",
+		Dir: "tradepost-data", Preset: "region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
-		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, Load: 50_000, Watch: insider.DefaultPolicy(),
-		SignIn: SignIn{Idle: 30 * time.Minute, Most: 12 * time.Hour},
+		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, Load: 50_000, FileMB: 10, Watch: insider.DefaultPolicy(),
+		SignIn: SignIn{Idle: 30 * time.Minute, Most: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
 	}
 }
 
@@ -119,7 +130,7 @@ func yamlReason(err error) string {
 func (s *Settings) environment() map[string]*string {
 	return map[string]*string{
 		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City, "TRADEPOST_PRESET": &s.Preset, "TRADEPOST_RAFT_LOG": &s.RaftLog,
-		"TRADEPOST_LOG_LEVEL": &s.LogLevel, "TRADEPOST_LOG_FORMAT": &s.LogFormat,
+		"TRADEPOST_LOG_LEVEL": &s.LogLevel, "TRADEPOST_LOG_FORMAT": &s.LogFormat, "TRADEPOST_TRACES_ENDPOINT": &s.Traces.Endpoint,
 		"TRADEPOST_WEB_CERT": &s.WebCert, "TRADEPOST_WEB_KEY": &s.WebKey,
 		"TRADEPOST_LISTEN_SYNC": &s.Listen.Sync, "TRADEPOST_LISTEN_RAFT": &s.Listen.Raft,
 		"TRADEPOST_LISTEN_HTTP": &s.Listen.HTTP, "TRADEPOST_LISTEN_GOSSIP": &s.Listen.Gossip,
@@ -144,6 +155,8 @@ const minAuditMB = 64
 const (
 	minLoad = 5_000
 	maxLoad = 10_000_000
+
+	maxFileMB = 100
 )
 
 // Validate checks what does not depend on the node's role.
@@ -163,6 +176,9 @@ func (s *Settings) Validate() error {
 	if !slices.Contains([]string{"text", "json"}, s.LogFormat) {
 		return badSetting("log_format", "%q is not text or json", s.LogFormat)
 	}
+	if err := s.WAN.Validate(); err != nil {
+		return badSetting("wan", "%v", err)
+	}
 	if s.AuditMB < 0 || s.AuditMB > 0 && s.AuditMB < minAuditMB {
 		return badSetting("audit_mb", "%d is not %d or more, or 0 to keep all", s.AuditMB, minAuditMB)
 	}
@@ -171,6 +187,9 @@ func (s *Settings) Validate() error {
 	}
 	if s.Load < 0 || s.Load > 0 && s.Load < minLoad || s.Load > maxLoad {
 		return badSetting("load", "%d is not from %d to %d records a second, or 0 for no limit", s.Load, minLoad, maxLoad)
+	}
+	if s.FileMB < 1 || s.FileMB > maxFileMB {
+		return badSetting("file_mb", "%d is not from 1 to %d: every node that holds the record keeps the file, and a slow line carries 1 MB in a minute", s.FileMB, maxFileMB)
 	}
 	if s.Scrub.Every < 0 || s.Scrub.Every > 0 && s.Scrub.Every < time.Minute {
 		return badSetting("scrub.every", "%v is not 1m or more, or 0s for no scrub", s.Scrub.Every)
@@ -188,7 +207,7 @@ func (s *Settings) Validate() error {
 			}
 		}
 	}
-	for _, judge := range []func() error{s.SignIn.validate, s.validateAddresses, s.validateWeb} {
+	for _, judge := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateMail, s.validateBackup} {
 		if err := judge(); err != nil {
 			return err
 		}

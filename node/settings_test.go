@@ -16,7 +16,7 @@ func TestSettings_Samples(t *testing.T) {
 	if err != nil || len(files) < 2 {
 		t.Fatalf("samples: %v, %v", files, err)
 	}
-	for _, f := range files {
+	for _, f := range append(files, "../packaging/tradepost.yaml") {
 		s := DefaultSettings()
 		if err := s.LoadFile(f); err != nil {
 			t.Errorf("%s: %v", f, err)
@@ -53,7 +53,8 @@ func TestSettings_BadInput(t *testing.T) {
 		"log_level": func(s *Settings) { s.LogLevel = "loud" }, "log_format": func(s *Settings) { s.LogFormat = "xml" },
 		"listen.http": func(s *Settings) { s.Listen.HTTP = "nowhere" }, "advertise.raft": func(s *Settings) { s.Advertise.Raft = "a:b:c" },
 		"listen.sync": func(s *Settings) { s.Listen.Sync = "127.0.0.1:99999" }, "listen.raft": func(s *Settings) { s.Listen.Raft = "127.0.0.1:-1" },
-		"web_proxies": func(s *Settings) { s.WebProxies = []string{"proxy.example"} }, "egress_allow": func(s *Settings) { s.EgressAllow = []string{"lan"} }, "load": func(s *Settings) { s.Load = 5 }, "audit_mb": func(s *Settings) { s.AuditMB = 5 }, "scrub.every": func(s *Settings) { s.Scrub.Every = time.Second }, "scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },
+		"web_proxies": func(s *Settings) { s.WebProxies = []string{"proxy.example"} }, "egress_allow": func(s *Settings) { s.EgressAllow = []string{"lan"} }, "load": func(s *Settings) { s.Load = 5 }, "company.colour": func(s *Settings) { s.Company.Colour = "red;}" }, "web_address": func(s *Settings) { s.WebAddress = "lisbon.example.com" }, "mail: server": func(s *Settings) { s.Mail.Server = "mail" },
+		"audit_mb": func(s *Settings) { s.AuditMB = 5 }, "file_mb": func(s *Settings) { s.FileMB = 500 }, "scrub.every": func(s *Settings) { s.Scrub.Every = time.Second }, "scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },
 	} {
 		s := DefaultSettings()
 		edit(&s)

@@ -62,13 +62,18 @@ func (n *Node) openGate() error {
 	c := signin.Config{Node: httpapi.Witnessed{Node: n.API(), Log: n.audit, Now: n.env.Now}, Sessions: sessions, Domain: n.set.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
 	outside := egress.Client(ranges(n.set.EgressAllow))
 	for _, p := range n.set.SignIn.OpenID {
-		secret, err := os.ReadFile(p.SecretFile)
+		secret, err := openIDSecret(p.Name, p.SecretFile)
 		if err != nil {
-			return badSetting("sign_in.openid", "the secret of %s cannot be read: %v", p.Name, err)
+			return err
 		}
-		c.Providers = append(c.Providers, &signin.Provider{Name: p.Name, Label: cmp.Or(p.Label, p.Name), Issuer: p.Issuer, ClientID: p.ClientID, ClientSecret: strings.TrimSpace(string(secret)), HTTP: outside})
+		c.Providers = append(c.Providers, &signin.Provider{Name: p.Name, Label: cmp.Or(p.Label, p.Name), Issuer: p.Issuer, ClientID: p.ClientID, ClientSecret: secret, HTTP: outside})
 	}
 	n.gate = signin.New(c)
+	customers, err := auth.LoadSessions(n.set.data("portal"), n.set.SignIn.Idle, n.set.SignIn.Most)
+	if err != nil {
+		return err
+	}
+	n.portal = signin.NewPortal(signin.PortalConfig{Node: c.Node, Sessions: customers, Keys: &auth.CustomerKeys{Dir: n.set.data("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
 	return nil
 }
 
@@ -82,4 +87,12 @@ func (n *Node) standing(t auth.TokenEntry) error {
 		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token is from before its user was signed out everywhere, or was somebody else's who had the same address: ask an administrator for a new one"}
 	}
 	return err
+}
+
+func openIDSecret(provider, file string) (string, error) {
+	secret, err := os.ReadFile(file)
+	if err != nil {
+		return "", badSetting("sign_in.openid", "the secret of %s cannot be read: %v", provider, err)
+	}
+	return strings.TrimSpace(string(secret)), nil
 }

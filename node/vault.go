@@ -203,8 +203,12 @@ func vaultOf(op, dir string) (*vault.Vault, error) {
 	return v, err
 }
 
-// shutVault takes the key from the kernel when the node has closed its files.
+// shutVault takes the key from the kernel when the node has closed its files, unless it restarts:
+// only masters give that key, and a branch behind a relay may reach none.
 func (n *Node) shutVault() {
+	if n.orders.restarts {
+		return
+	}
 	v, err := vault.Find(n.set.Dir, replaceFile)
 	if v != nil && err == nil {
 		err = v.Shut()

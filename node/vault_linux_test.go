@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"errors"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -71,6 +73,21 @@ func backAgain(t *testing.T, of *running) (addr string) {
 	})
 	t.Cleanup(func() { must(t, l.Close()); running.Wait() })
 	return l.Addr().String()
+}
+
+// runUntilRestart runs a branch that the master has told to restart.
+func runUntilRestart(t *testing.T, master *running, s Settings) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	env := quiet
+	env.Restartable = func(context.Context) error { return nil }
+	n, err := Open(s, env)
+	must(t, err)
+	_, err = master.api.Restart(ctx, n.id.Node, true)
+	if err := errors.Join(err, n.Run(ctx), n.Close()); !errors.Is(err, ErrRestart) {
+		t.Fatalf("the branch has ended with %v", err)
+	}
 }
 
 // TestVault tells the story of a branch whose machine is stolen in the end. Its data are encrypted
@@ -137,7 +154,8 @@ func TestVault(t *testing.T) {
 	behind := s
 	behind.Masters = []string{backAgain(t, master)}
 	must(t, OpenVault(ctx, behind, quiet))
-	branch = run(t, s)
+	runUntilRestart(t, master, s)
+	branch = run(t, s) // without asking for the key again
 	changes := func(lock vault.Lock) {
 		t.Helper()
 		eventually(t, func() error {

@@ -34,7 +34,13 @@ func (n *Node) secured(lis net.Listener) (net.Listener, error) {
 	if err := c.load(); err != nil {
 		return lis, badSetting("web_cert", "%v", err)
 	}
-	return tls.NewListener(lis, &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: c.get}), nil
+	return securedListener{tls.NewListener(lis, &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: c.get}), c}, nil
+}
+
+// A securedListener knows the certificate that it shows.
+type securedListener struct {
+	net.Listener
+	cert *webCert
 }
 
 func (c *webCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {

@@ -26,7 +26,13 @@ func (n *Node) openAudit(cert *auth.Node) (err error) {
 	}
 	count("audit_entries_total", "Entries of the witness that are on the disk.", func(s audit.Stats) int64 { return s.Entries })
 	count("audit_bytes_total", "Bytes of these entries.", func(s audit.Stats) int64 { return s.Bytes })
-	count("audit_failures_total", "Writes of the witness that the disk did not take.", func(s audit.Stats) int64 { return s.Failures })
+	count("audit_append_failures_total", "Writes of the witness that the disk did not take.", func(s audit.Stats) int64 { return s.Failures })
+	measure("audit_checkpoint_age_seconds", "Age of the last signed checkpoint of the witness; 0 while it covers every entry.", func(s audit.Stats) float64 {
+		if s.Signed >= n.audit.Head().Size {
+			return 0
+		}
+		return n.env.Now().Sub(s.SignedAt).Seconds()
+	})
 	measure("audit_damaged", "Damaged logs of the witness that were put aside and are still there.", func(s audit.Stats) float64 { return float64(s.Damaged) })
 	measure("audit_late_seconds", "How long the oldest entry has been waiting for the disk. After a minute nothing is shown any more.", func(s audit.Stats) float64 { return s.Late.Seconds() })
 	return nil
@@ -43,6 +49,10 @@ func (n *Node) witness() func() string {
 		}
 		return ""
 	}
+}
+
+func (n *Node) verifyAudit() (audit.Verified, string, error) {
+	return VerifyAudit(n.set.Dir, n.ca, audit.Known{})
 }
 
 // VerifyAudit verifies the witness of the node in dir, which may run, and returns the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,7 +17,7 @@ import (
 // A Cluster is masters and replicas as processes.
 type Cluster struct {
 	Masters  []*Process
-	Replicas []*Process
+	Replicas []*Process // by the names of their sites
 	bin      string
 	base     string
 	place    func(name string) (Place, error)
@@ -46,8 +47,8 @@ func NewClusterAt(ctx context.Context, bin, base string, masters int, sites map[
 	if err := c.startMasters(ctx, masters); err != nil {
 		return c, err
 	}
-	for site, territories := range sites {
-		if err := c.addSite(ctx, site, territories); err != nil {
+	for _, site := range slices.Sorted(maps.Keys(sites)) {
+		if err := c.addSite(ctx, site, sites[site]); err != nil {
 			return c, err
 		}
 	}

@@ -122,10 +122,10 @@ func (d *Drill) Save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := rest[0].run(ctx, "backup", at(rest[0].Process, "--to", d.Backup)...); err != nil {
+	if _, err := rest[0].run(ctx, "snapshot", at(rest[0].Process, "save", d.Backup, "--announce")...); err != nil {
 		return err
 	}
-	if _, err := rest[0].run(ctx, "backup verify", d.Backup); err != nil {
+	if _, err := rest[0].run(ctx, "snapshot inspect", d.Backup); err != nil {
 		return err
 	}
 	return copyIdentity(d.Masters[0].Dir, d.keys)
@@ -158,7 +158,7 @@ func (d *Drill) Restore(ctx context.Context) error {
 	if err := copyIdentity(d.keys, m.Dir); err != nil {
 		return err
 	}
-	if _, err := m.run(ctx, "restore", append([]string{"--from", d.Backup, "--yes"}, m.args...)...); err != nil {
+	if _, err := m.run(ctx, "snapshot", append([]string{"restore", d.Backup, "--yes"}, m.args...)...); err != nil {
 		return err
 	}
 	d.Masters, d.Cluster.Masters = d.Masters[:1], d.Cluster.Masters[:1]

@@ -2,6 +2,7 @@ package processtest
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +30,8 @@ var (
 // acknowledged. Each edit makes an activity and counts it on a contact in one
 // mutation, so that an edit lost or doubled shows in two places.
 type writer struct {
+	paced atomic.Bool // it pauses after every edit
+
 	client  *httpapi.Client
 	name    string
 	account string
@@ -50,7 +54,7 @@ func (w *writer) run(ctx context.Context, loop string) {
 			w.acked[key] = true
 		}
 		w.mu.Unlock()
-		if err != nil {
+		if err != nil || w.paced.Load() {
 			w.pause(ctx)
 		}
 	}
@@ -249,43 +253,59 @@ func checkNode(ctx context.Context, t *testing.T, name string, client *httpapi.C
 }
 
 // compareDigests reads the stopped nodes' files: each territory that a replica
-// holds has the masters' digest.
+// holds has the masters' digest. Nodes stop one by one and may write their own records until
+// then, so those are left out where two have stopped at different Revs.
 func compareDigests(t *testing.T, c *Cluster) {
 	t.Helper()
-	want := digests(t, filepath.Join(c.Masters[0].Dir, "master.db"))
-	for _, p := range c.Masters[1:] {
-		if got := digests(t, filepath.Join(p.Dir, "master.db")); !maps.Equal(got, want) {
-			t.Errorf("%s: digests differ from %s's: %v, %v", p.Name, c.Masters[0].Name, got, want)
+	want := digestsOf(t, filepath.Join(c.Masters[0].Dir, "master.db"))
+	compare := func(p *Process, file string, least int) {
+		got := digestsOf(t, filepath.Join(p.Dir, file))
+		if len(got.by) < least {
+			t.Errorf("%s holds %d territories", p.Name, len(got.by))
 		}
-	}
-	for _, p := range c.Replicas {
-		got := digests(t, filepath.Join(p.Dir, "base.db"))
-		if len(got) < 2 {
-			t.Errorf("%s holds %d territories", p.Name, len(got))
-		}
-		for territory, d := range got {
-			if d != want[territory] {
-				t.Errorf("%s: territory %d has digest %x, the masters %x", p.Name, territory, d, want[territory])
+		for territory, d := range got.by {
+			excused := territory == crm.Shared && got.rev != want.rev && got.butNodes == want.butNodes
+			if d != want.by[territory] && !excused {
+				t.Errorf("%s at rev %d: territory %d has digest %x, %s at rev %d %x", p.Name, got.rev, territory, d, c.Masters[0].Name, want.rev, want.by[territory])
 			}
 		}
 	}
+	for _, p := range c.Masters[1:] {
+		compare(p, "master.db", len(want.by))
+	}
+	for _, p := range c.Replicas {
+		compare(p, "base.db", 2)
+	}
 }
 
-func digests(t *testing.T, path string) map[crm.TerritoryID]store.Digest {
+type digests struct {
+	rev      crm.Rev
+	by       map[crm.TerritoryID]store.Digest
+	butNodes store.Digest // of the shared territory without the records of nodes
+}
+
+func digestsOf(t *testing.T, path string) digests {
 	t.Helper()
 	db, err := store.Open(path, store.Options{ReadOnly: true})
 	must(t, err)
 	defer db.Close()
-	out := map[crm.TerritoryID]store.Digest{}
+	out := digests{by: map[crm.TerritoryID]store.Digest{}}
 	must(t, db.View(func(tx *store.Tx) error {
 		for territory := range tx.Territories() {
-			d, err := tx.Digest(territory)
-			if err != nil {
-				return err
-			}
-			out[territory] = d
+			out.by[territory], err = tx.Digest(territory)
+			must(t, err)
 		}
-		return nil
+		var shared []byte
+		for _, e := range tx.Schema().Entities {
+			for rec, err := range tx.Scan(e.ID) {
+				if must(t, err); rec.Territory == crm.Shared && e.ID != crm.EntityNode {
+					shared = crm.AppendRecord(append(shared, rec.ID[:]...), rec)
+				}
+			}
+		}
+		out.butNodes = sha256.Sum256(shared)
+		out.rev, err = tx.Rev()
+		return err
 	}))
 	return out
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,12 +59,10 @@ func buildPoisoned(ctx context.Context, t *testing.T) string {
 	}
 	list, err := json.Marshal(map[string]map[string]string{"Replace": replace})
 	must(t, err)
-	overlay, bin := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "tradepost")
+	overlay := filepath.Join(dir, "overlay.json")
 	must(t, os.WriteFile(overlay, list, 0o600))
-	out, err := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", bin, "github.com/tradepost-crm/tradepost/cmd/tradepost").CombinedOutput()
-	if err != nil {
-		t.Fatalf("build: %v: %s", err, out)
-	}
+	bin, err := Build(ctx, dir, "-overlay", overlay)
+	must(t, err)
 	return bin
 }
 

@@ -102,7 +102,6 @@ func TestRelay_OfABranch(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	c, far := startFar(ctx, t, 79, map[string][]string{"lisbon": {"iberia", "nordic"}, "porto": {"iberia"}})
-	slices.SortFunc(c.Replicas, func(a, b *Process) int { return strings.Compare(a.Name, b.Name) })
 	relay := c.Replicas[0]
 	b := newBranch(ctx, t, c.Replicas[1], 2)
 	inSession(ctx, t, b.process, far.Addr())

@@ -35,7 +35,6 @@ func TestSealed_OnNoDisk(t *testing.T) {
 	defer cancel()
 	dir := t.TempDir()
 	c := startCluster(ctx, t, dir, 1, map[string][]string{"lisbon": {"iberia"}, "oslo": {"nordic"}})
-	slices.SortFunc(c.Replicas, func(a, b *Process) int { return strings.Compare(a.Name, b.Name) })
 	lisbon, oslo := c.Replicas[0], c.Replicas[1]
 	d := &desk{t: t, ctx: ctx, random: rand.New(rand.NewPCG(5, 5))}
 	for _, p := range []*Process{lisbon, oslo, c.Masters[0]} {
@@ -51,7 +50,7 @@ func TestSealed_OnNoDisk(t *testing.T) {
 
 	last := c.awaitLevel(ctx, t)
 	backup := filepath.Join(dir, "backup.db")
-	_, err := c.Masters[1].run(ctx, "backup", at(c.Masters[1], "--to", backup)...)
+	_, err := c.Masters[1].run(ctx, "snapshot", at(c.Masters[1], "save", backup, "--announce")...)
 	must(t, err)
 	escrow, identity := exportKeys(ctx, t, c.Masters[0], dir)
 	must(t, c.Stop())

@@ -85,6 +85,9 @@ func holds(t *testing.T, dir, text string) bool {
 			return err
 		}
 		b, err := os.ReadFile(path)
+		if os.IsNotExist(err) { // the node runs, and has renamed a temporary file
+			return nil
+		}
 		for _, s := range append([]string{text, crm.FoldText(text)}, crm.Words(text)...) {
 			found = found || bytes.Contains(b, []byte(s)) && len(s) > 6
 		}

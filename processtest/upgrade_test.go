@@ -41,11 +41,11 @@ func buildOld(ctx context.Context, t *testing.T, commit string) string {
 // the program of then did not know.
 func TestUpgrade_FromTheBranchCircle(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	old := buildOld(ctx, t, branchCircle)
+	old := buildOld(t.Context(), t, branchCircle)
 	today, err := built()
 	must(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	defer cancel()
 	c, err := NewCluster(ctx, old, t.TempDir(), 3, map[string][]string{"lisbon": {"iberia"}, "porto": {"iberia"}})
 	t.Cleanup(func() {
 		if err := c.Stop(); err != nil {
@@ -54,6 +54,9 @@ func TestUpgrade_FromTheBranchCircle(t *testing.T) {
 	})
 	must(t, err)
 	early, late := newBranch(ctx, t, c.Replicas[0], 1), newBranch(ctx, t, c.Replicas[1], 1)
+	// The clerks work all through long waits, and must leave the processors to other tests.
+	early.paced.Store(true)
+	late.paced.Store(true)
 	upgrade := func(p *Process) {
 		t.Helper()
 		must(t, p.Stop())

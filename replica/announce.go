@@ -22,34 +22,41 @@ const (
 	witnessEvery = time.Hour
 )
 
+// An announcement is an edit of the node's own record that is made once a session at most.
+type announcement struct {
+	edit func(context.Context) (done bool, err error)
+	in   *Talk // in which it was made
+}
+
+// say makes the edit unless it was made in t. One that has failed does not count: a session may last for weeks,
+// and a relay's branches or the cluster's upgrade would wait as long.
+func (a *announcement) say(ctx context.Context, t *Talk) error {
+	if t == nil || t == a.in {
+		return nil
+	}
+	done, err := a.edit(ctx)
+	if done && err == nil {
+		a.in = t
+	}
+	return err
+}
+
 // keepAnnounced makes the node's record say where it serves others, or that it
 // does not, once a session in case the masters do not agree, and how far the node's log is.
 func (r *Replica) keepAnnounced(ctx context.Context) error {
 	tick := time.NewTicker(announceEvery)
 	defer tick.Stop()
-	var in, spoken *Talk // in which the node has said where it serves, and what it speaks
+	address, version := announcement{edit: r.Announce}, announcement{edit: r.TellProtocol}
 	var told time.Time
 	for {
 		r.mu.Lock()
 		t := r.link.talk
 		r.mu.Unlock()
-		if t != nil && t != in {
-			done, err := r.Announce(ctx)
-			if err != nil {
-				r.cfg.Logger.Warn("the node's record was not brought up to date", "error", err)
-			}
-			if done || err != nil {
-				in = t
-			}
+		if err := address.say(ctx, t); err != nil {
+			r.cfg.Logger.Warn("the node's record was not brought up to date", "error", err)
 		}
-		if t != nil && t != spoken {
-			done, err := r.TellProtocol(ctx)
-			if err != nil {
-				r.cfg.Logger.Warn("the masters were not told which version this node speaks", "error", err)
-			}
-			if done || err != nil {
-				spoken = t
-			}
+		if err := version.say(ctx, t); err != nil {
+			r.cfg.Logger.Warn("the masters were not told which version this node speaks", "error", err)
 		}
 		if now := r.cfg.Now(); now.Sub(told) >= witnessEvery {
 			done, err := r.TellWitness(ctx)

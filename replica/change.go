@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // A change is the step from one prefix of the master's order to another: the
@@ -38,6 +39,7 @@ type change struct {
 	moved   bool    // the base is of another timeline now
 	lost    *lost   // what was decided in the timeline that is left; nil: the base does not move
 	newest  crm.HLC
+	traced  map[tracing.Edit]crm.Rev
 }
 
 // A dropped record was in the territory.
@@ -49,6 +51,7 @@ type dropped struct {
 // finish applies everything up to a final batch in one base transaction, and
 // settles and re-folds the journal.
 func (c *change) finish() error {
+	start := c.r.cfg.Now()
 	var err error
 	if c.r.position().isMoving() {
 		err = c.turn()
@@ -61,6 +64,7 @@ func (c *change) finish() error {
 			return err
 		}
 	}
+	c.traceApplied(start)
 	return errors.Join(err, c.r.applied(c))
 }
 

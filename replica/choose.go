@@ -83,7 +83,9 @@ func (c *choice) measured(addr string, rtt time.Duration, now time.Time) {
 		return
 	}
 	rtt = max(rtt, time.Millisecond/2) // clocks may not tell less
-	if k.rtt == 0 || k.down {
+	// Nothing makes a round trip shorter than its line. One far below the estimate shows that earlier
+	// ones had waited, for a lost packet or the end of a cut.
+	if k.rtt == 0 || k.down || rtt < k.rtt/2 {
 		k.rtt = rtt
 	}
 	k.rtt += time.Duration(rttGain * float64(rtt-k.rtt))

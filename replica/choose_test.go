@@ -137,6 +137,26 @@ func TestChoice_Order(t *testing.T) {
 	want("some are gone", "third", "fourth")
 }
 
+// A probe that began during a cut and ended after it has measured the cut, not the line.
+func TestChoice_AProbeThatWaitedIsForgotten(t *testing.T) {
+	rtts := map[string]time.Duration{"relay": 10 * ms, "m1": 80 * ms, "m2": 80 * ms, "m3": 80 * ms}
+	tr := newTrial("relay", "m1", "m2", "m3")
+	tr.round(rtts)
+	tr.begun("m1", tr.now)
+	tr.round(map[string]time.Duration{"relay": probeTimeout - ms})
+	healed := tr.now
+	for tr.using != "relay" {
+		due := map[string]time.Duration{}
+		for _, addr := range tr.due() {
+			due[addr] = rtts[addr]
+		}
+		tr.round(due)
+	}
+	if took := tr.now.Sub(healed); took > 5*probeEvery {
+		t.Errorf("came back after %v", took)
+	}
+}
+
 // After a fail-over the node comes back to the nearer node, once that has been
 // good for a while, and not to one that turns it away again and again.
 func TestChoice_ComesBack(t *testing.T) {

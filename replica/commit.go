@@ -11,7 +11,9 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/meter"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // maxGroup bounds the requests of one journal transaction.
@@ -101,7 +103,8 @@ func (r *Replica) commit(ctx context.Context, c *commit) (crm.Receipt, error) {
 	}
 	c.err = r.met(c.err)
 	if c.err == nil {
-		r.cfg.Metrics.ackTime.WithLabelValues("local").Observe(r.cfg.Now().Sub(c.at).Seconds())
+		trace := r.cfg.Tracer.Saved(ctx, tracing.Edit{Node: c.receipt.Node, Seq: c.receipt.Seq}, c.at)
+		meter.Observe(r.cfg.Metrics.ackTime.WithLabelValues("local"), r.cfg.Now().Sub(c.at), trace)
 	}
 	return c.receipt, c.err
 }
@@ -222,35 +225,51 @@ func (w *writer) takeAll(group []*commit) (err error) {
 	return w.j.SetIdentity(w.id)
 }
 
-// take returns what is wrong with the request, and apart from that the failures
-// of the store.
-func (w *writer) take(c *commit) (refusal, failure error) {
-	m := c.req.Mutation(w.id.Node, w.lineage, w.named)
+// A judged is what a request would come to.
+type judged struct {
+	m       *crm.Mutation
+	encoded []byte
+	dec     crm.Decision
+}
+
+// judge returns what is wrong with the request, and apart from that the failures of the store.
+func (w *writer) judge(req crm.Request) (j judged, refusal, failure error) {
+	m := req.Mutation(w.id.Node, w.lineage, w.named)
 	m.Incarnation, m.Seq, m.Prev = w.id.Incarnation, w.id.NextSeq, w.id.Chain
 	m.HLC, m.Schema = w.r.clock.Tick(), w.view.Schema().Version
 	if w.rules != nil {
 		if m.Ops, failure = trade.Priced(w.view, m.Ops, m.HLC); failure != nil {
-			return failed(failure)
+			refusal, failure = failed(failure)
+			return j, refusal, failure
 		}
 	}
 	if err := w.vouch(m); err != nil {
-		return failed(err)
+		refusal, failure = failed(err)
+		return j, refusal, failure
 	}
 	if w.knew == 0 && m.Merges() {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: m.Intent, Message: "the masters do not merge records yet: upgrade them first"}, nil
+		return j, &crm.Error{Code: crm.CodeUnavailable, Op: m.Intent, Message: "the masters do not merge records yet: upgrade them first"}, nil
 	}
 	m.Knew(w.knew)
 	encoded := crm.AppendMutation(nil, m)
 	if refusal := readable(m, encoded); refusal != nil {
-		return refusal, nil
+		return j, refusal, nil
 	}
 	dec, err := w.decide(m)
 	if err != nil {
-		return failed(err)
+		refusal, failure = failed(err)
+		return j, refusal, failure
 	}
-	if err := refused(m, dec.Outcome); err != nil {
-		return err, nil
+	return judged{m, encoded, dec}, refused(m, dec.Outcome), nil
+}
+
+// take returns what is wrong with the request, as judge does, or keeps it.
+func (w *writer) take(c *commit) (refusal, failure error) {
+	j, refusal, failure := w.judge(c.req)
+	if refusal != nil || failure != nil {
+		return refusal, failure
 	}
+	m, encoded, dec := j.m, j.encoded, j.dec
 	if size := w.withNumbers(m, encoded); size > crm.MaxMutation {
 		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: fmt.Sprintf("the edit takes %d bytes and %d are allowed; save it in parts", size, crm.MaxMutation)}, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // An ID says which node this is.
@@ -48,6 +49,7 @@ type Config struct {
 	Rand    io.Reader        // of the jitter; default crypto/rand
 	Logger  *slog.Logger     // default: silent
 	Metrics *Metrics         // default: not registered anywhere
+	Tracer  *tracing.Tracer  // nil: nothing is traced
 	Store   store.Options    // of both files; Logger, OnCommit and OnDoubt are the Replica's
 
 	HeartbeatEvery time.Duration // between questions to the master; three without any frame end a session. Default 10 s

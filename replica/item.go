@@ -149,6 +149,7 @@ func (c *change) note(it *syncproto.Item, old, now *crm.Record) {
 	c.changed = append(c.changed, ch)
 	if now != nil {
 		c.r.sawEdit(now.Stamp)
+		c.noteTraced(now)
 	}
 	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityAttention && it.Entity != crm.EntityPurge {
 		c.all = true

@@ -21,15 +21,15 @@ type Metrics struct {
 	outboxDepth, outboxBytes, outboxAge  prometheus.Gauge
 	shipped                              prometheus.Counter
 	rejected                             *prometheus.CounterVec
-	shipTime                             prometheus.Histogram
+	shipTime                             *prometheus.HistogramVec
 	lagSeconds, lagEntries, appliedIndex prometheus.Gauge
 	bytes, resync, refused               *prometheus.CounterVec
 	ackTime                              *prometheus.HistogramVec
 	visible                              prometheus.Histogram
 	mismatch, lostEdits                  prometheus.Counter
 	verified                             prometheus.Gauge
-	commitTime, batchSize                *prometheus.HistogramVec
-	clockOffset, moving                  prometheus.Gauge
+	commitTime, fsyncTime, batchSize     *prometheus.HistogramVec
+	clockOffset, moving, epoch, protocol prometheus.Gauge
 	blocked                              *prometheus.GaugeVec
 	rtt                                  prometheus.Observer
 
@@ -41,6 +41,7 @@ type Metrics struct {
 	failedSyncs                                *prometheus.CounterVec
 	inDoubt                                    *prometheus.GaugeVec
 
+	rtts                      prometheus.ObserverVec
 	upstreamRTT, upstreamUsed *prometheus.GaugeVec
 	upstreamChanges           *prometheus.CounterVec
 	relaySessions             prometheus.Gauge
@@ -58,7 +59,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		outboxAge:       meter.Gauge("outbox_oldest_age_seconds", "Age of the oldest Mutation that no master has decided."),
 		shipped:         meter.Counter("outbox_shipped_total", "Mutations a master has taken into its log."),
 		rejected:        meter.Counters("outbox_rejected_total", "Mutations a master rejected.", "reason"),
-		shipTime:        meter.Histogram("outbox_ship_duration_seconds", "From the local acknowledgement to the master's log."),
+		shipTime:        meter.Histograms("outbox_ship_duration_seconds", "From the local acknowledgement to the master's log, by whether the line was up or down in between.", "line"),
 		lagSeconds:      meter.Gauge("replication_lag_seconds", "How long ago the base was known to be the master's head; +Inf: not since this process started."),
 		lagEntries:      meter.Gauge("replication_lag_entries", "Revs between the master's head and the Cursor."),
 		appliedIndex:    meter.Gauge("replication_applied_index", "The Cursor: the last Rev applied."),
@@ -71,6 +72,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		lostEdits:       meter.Counter("restore_lost_edits_total", "Edits held here that the restored masters lack and no node will send again."),
 		verified:        meter.Gauge("state_verified_index", "The last Rev at which all digests were the master's."),
 		commitTime:      meter.Histograms("store_commit_duration_seconds", "Of a bbolt transaction: writing and syncing.", "db"),
+		fsyncTime:       meter.Histograms("store_fsync_duration_seconds", "Of a bbolt transaction: the wait for the disk.", "db"),
+		epoch:           meter.Gauge("replication_epoch", "The Timeline that this node is in; it changes when the masters are restored."),
+		protocol:        meter.Gauge("protocol_version_active", "The newest version of the protocol that this node speaks."),
 		batchSize:       meter.Histograms("store_write_batch_size", "Mutations or records written in one transaction.", "db"),
 		suspect:         meter.Gauge("state_suspect_territories", "Territories that are not known to be the masters' and wait for a repair."),
 		suspectAge:      meter.Gauge("state_suspect_age_seconds", "For how long the first of them has been suspect."),
@@ -95,15 +99,19 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		relayItems:      meter.Counters("relay_items_total", "Records that this relay sent to the nodes it serves.", "kind"),
 		relayGreeted:    meter.Counters("relay_handshakes_total", "Nodes that came to this relay, by what it answered.", "result"),
 	}
+	m.shipTime.WithLabelValues("up")
+	meter.Known(m.rejected, string(crm.CodeForbidden), string(crm.CodeRule), string(crm.CodeTerritory))
+	meter.Known(m.resync, "bootstrap", "corrupt", "rollback", "timeline")
 	for _, db := range files {
 		m.inDoubt.WithLabelValues(db).Set(0)
 	}
 	rtt := meter.Histograms("wan_rtt_seconds", "Round trips to other sites.", "peer_site", "proto")
-	m.rtt = rtt.WithLabelValues("masters", "sync")
+	m.rtts, m.rtt = rtt, rtt.WithLabelValues("masters", "sync")
 	m.scrape = meter.NewScrape(rtt, m.outboxDepth, m.outboxBytes, m.outboxAge, m.shipped, m.rejected, m.shipTime, m.lagSeconds, m.lagEntries,
 		m.appliedIndex, m.bytes, m.resync, m.refused, m.ackTime, m.visible, m.mismatch, m.lostEdits, m.verified, m.commitTime, m.batchSize, m.clockOffset,
 		m.suspect, m.suspectAge, m.suspectSeconds, m.repaired, m.repairedBuckets, m.repairedRecords, m.incurable, m.damage, m.failedSyncs, m.inDoubt,
-		m.upstreamRTT, m.upstreamUsed, m.upstreamChanges, m.relaySessions, m.relayTrouble, m.relayBytes, m.relayItems, m.relayGreeted, m.moving, m.blocked)
+		m.upstreamRTT, m.upstreamUsed, m.upstreamChanges, m.relaySessions, m.relayTrouble, m.relayBytes, m.relayItems, m.relayGreeted, m.moving, m.blocked,
+		m.fsyncTime, m.epoch, m.protocol)
 	if reg != nil {
 		reg.MustRegister(m.scrape)
 	}
@@ -146,6 +154,7 @@ func (m *Metrics) show(s Status, now time.Time) {
 		m.lagSeconds.Set(math.Inf(1))
 	}
 	m.appliedIndex.Set(float64(s.Cursor))
+	m.epoch.Set(float64(s.Timeline))
 	m.verified.Set(float64(s.Verified))
 	m.suspect.Set(float64(len(s.Suspect)))
 	m.suspectAge.Set(since(s.SuspectSince))
@@ -187,3 +196,6 @@ func (m *Metrics) doubted(db string, err error) {
 	m.failedSyncs.WithLabelValues(db).Inc()
 	m.inDoubt.WithLabelValues(db).Set(1)
 }
+
+// RoundTrips returns the histograms wan_rtt_seconds, by peer_site and proto.
+func (r *Replica) RoundTrips() prometheus.ObserverVec { return r.cfg.Metrics.rtts }

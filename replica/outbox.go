@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/meter"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // An Entry is a Mutation of this node that no master has decided.
@@ -123,7 +125,7 @@ func (r *Replica) sawEdit(s crm.Stamp) {
 	r.mu.Lock()
 	offset := r.link.offset
 	r.mu.Unlock()
-	r.cfg.Metrics.visible.Observe(max(0, r.cfg.Now().Add(offset).Sub(s.HLC.Time()).Seconds()))
+	meter.Observe(r.cfg.Metrics.visible, r.cfg.Now().Add(offset).Sub(s.HLC.Time()), r.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
 }
 
 // lowestSeen returns the lower of low and the Revs that m's author saw; 0 stands

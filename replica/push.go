@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/meter"
 	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // maxFlights bounds the pushes that a master has not answered yet.
@@ -19,6 +22,7 @@ const maxFlights = 4
 // nothing from the outbox: only the feed does.
 type push struct {
 	r       *Replica
+	began   time.Time     // the session
 	start   crm.Seq       // what the masters had at the Welcome
 	hash    crm.ChainHash // after it
 	taken   crm.Seq       // the masters have everything up to here
@@ -188,14 +192,26 @@ func (p *push) heard(f syncproto.Frame, now time.Time) {
 // landed notes that the Mutations up to seq are durable in the masters' log.
 func (p *push) landed(seq crm.Seq, now time.Time) {
 	for len(p.flights) > 0 && p.flights[0].last <= seq {
-		for _, at := range p.flights[0].at {
-			p.r.cfg.Metrics.shipped.Inc()
-			p.r.cfg.Metrics.shipTime.Observe(float64(now.UnixMilli()-at) / 1000)
-		}
+		p.measure(p.flights[0], now)
 		p.flights = p.flights[1:]
 	}
 	p.taken = max(p.taken, seq)
 	p.next = max(p.next, p.taken+1)
+}
+
+// measure tells metrics and traces of a flight that has landed.
+func (p *push) measure(fl flight, now time.Time) {
+	cfg := &p.r.cfg
+	for i, millis := range fl.at {
+		at, line := time.UnixMilli(millis), "up"
+		if at.Before(p.began) {
+			line = "down"
+		}
+		edit := tracing.Edit{Node: cfg.ID.Node, Seq: fl.last - crm.Seq(len(fl.at)-1-i)}
+		trace := cfg.Tracer.Step("push", edit, fl.sent, slog.String("tradepost.line", line))
+		meter.Observe(cfg.Metrics.shipTime.WithLabelValues(line), now.Sub(at), trace)
+		cfg.Metrics.shipped.Inc()
+	}
 }
 
 // rewind sends again from seq on. What the master has already taken it knows by

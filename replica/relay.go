@@ -18,16 +18,18 @@ import (
 )
 
 // A Relay says how a replica serves other nodes from its base. All fields but
-// Keys and PartSize must be set.
+// Keys, Fleet and PartSize must be set.
 type Relay struct {
 	Listen  func() (net.Listener, error) // opens the sync port, without TLS
 	Address string                       // host:port under which other nodes reach it
-	TLS     *tls.Config                  // of the port: for auth.ALPNSync, auth.ALPNLink and auth.ALPNKeys
+	TLS     *tls.Config                  // of the port: for auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet and auth.ALPNProbe
 	Link    *tls.Config                  // client side of the link to the node above
 
 	// Keys answers who may have the keys of sealed fields, of the territories; nil: this node
 	// gives none.
 	Keys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	// Fleet answers a node that tells how it is, or probes the line; nil: this node does not hear of that.
+	Fleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
 	PartSize int // as in session.Config
 }
@@ -114,6 +116,8 @@ func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 		l.r.cfg.Logger.Debug("a relay serves replicas only", "from", c.RemoteAddr(), "peer", id, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		l.giveKeys(c, id)
+	case state.NegotiatedProtocol == auth.ALPNFleet, state.NegotiatedProtocol == auth.ALPNProbe:
+		l.answerFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := l.server.ServeRelay(ctx, conn, id, above{l})
 		l.r.cfg.Logger.Debug("a relay hung up", "node", id.Node, "error", err)
@@ -133,6 +137,20 @@ func (l *relay) giveKeys(c *tls.Conn, id auth.Identity) {
 	}
 	if err != nil {
 		l.r.cfg.Logger.Warn("a node below was given no keys of sealed fields", "node", id.Node, "error", err)
+	}
+}
+
+// answerFleet hears how a node below is, and tells it how the others are.
+func (l *relay) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if l.cfg.Fleet == nil {
+		return
+	}
+	_, err := l.server.Entitled(id)
+	if err == nil {
+		err = l.cfg.Fleet(ctx, c, crm.NodeID(id.Node))
+	}
+	if err != nil {
+		l.r.cfg.Logger.Debug("a node below did not tell how it is", "node", id.Node, "error", err)
 	}
 }
 

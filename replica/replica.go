@@ -106,6 +106,7 @@ func Open(c Config) (*Replica, error) {
 	if err := r.openRelay(); err != nil {
 		return nil, fmt.Errorf("open replica: %w", errors.Join(err, r.Close()))
 	}
+	c.Metrics.protocol.Set(float64(c.Protocol))
 	c.Metrics.scrape.Measure(func() { c.Metrics.show(r.Status(), c.Now()) })
 	return r, nil
 }
@@ -166,9 +167,10 @@ func (r *Replica) openFiles() (err error) {
 // options are those of one of the files.
 func (r *Replica) options(db string) store.Options {
 	o := r.cfg.Store
-	took := r.cfg.Metrics.commitTime.WithLabelValues(db)
+	took, synced := r.cfg.Metrics.commitTime.WithLabelValues(db), r.cfg.Metrics.fsyncTime.WithLabelValues(db)
 	o.Logger, o.OnCommit = r.cfg.Logger, func(c store.CommitStats) {
 		took.Observe(c.Duration.Seconds())
+		synced.Observe(c.Write.Seconds())
 		r.overwrote(db, slices.DeleteFunc(c.Lost, func(k store.RecordKey) bool {
 			return db == "base" && r.knownDamaged(k) || db == "journal" && r.journalSound() != nil
 		}), "it could not be read")

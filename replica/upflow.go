@@ -17,7 +17,7 @@ type upflow struct {
 }
 
 func newUpflow(r *Replica, w *syncproto.Welcome, now time.Time) upflow {
-	return upflow{push: push{r: r, start: w.LastSeq, hash: w.LastHash, taken: w.LastSeq, next: w.LastSeq + 1}, beatAt: now.Add(r.cfg.HeartbeatEvery)}
+	return upflow{push: push{r: r, began: now, start: w.LastSeq, hash: w.LastHash, taken: w.LastSeq, next: w.LastSeq + 1}, beatAt: now.Add(r.cfg.HeartbeatEvery)}
 }
 
 // due returns what is to be sent now. It depends on the state only, never on a

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -205,6 +206,7 @@ var stormSize = flag.Int("storm", 60, "how many replicas come back at once in Te
 // catch up; what is held for them is bounded; a replica in session sees what is
 // decided meanwhile.
 func TestStorm(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the bound on the heap is for a node's own setting
 	const accounts = 2000
 	replicas := *stormSize
 	s := newStorm(t, replicas+1, accounts)

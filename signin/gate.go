@@ -62,6 +62,7 @@ func New(cfg Config) *Gate {
 		begins:    auth.Throttle{Burst: 60, Every: time.Second},
 	}
 	if cfg.Registry != nil {
+		g.tries.WithLabelValues("password", string(crm.CodeUnauthorized)) // see meter.Known
 		cfg.Registry.MustRegister(g.tries)
 	}
 	return g

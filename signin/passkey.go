@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"net/netip"
 	"strings"
 
 	"github.com/go-webauthn/webauthn/protocol"
@@ -20,6 +21,9 @@ func (g *Gate) relyingParty(v Visitor) (*webauthn.WebAuthn, error) {
 	domain := cmp.Or(g.cfg.Domain, v.host())
 	if host := v.host(); host != domain && !strings.HasSuffix(host, "."+domain) {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "sign_in.domain", Message: "this node is asked as " + host + ", which is not under " + domain + ", for which passkeys are made: use its right name, or ask an administrator to look at the setting sign_in.domain"}
+	}
+	if _, err := netip.ParseAddr(strings.Trim(domain, "[]")); err == nil {
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "passkey", Message: "browsers know no passkeys of " + domain + ", which is a number: open the node by its name, on its own machine as localhost"}
 	}
 	return webauthn.New(&webauthn.Config{RPID: domain, RPDisplayName: "Tradepost", RPOrigins: []string{v.Origin},
 		AttestationPreference: protocol.PreferNoAttestation,

@@ -216,3 +216,21 @@ func Block(address string) string {
 	}
 	return p.String()
 }
+
+// Ways returns how each user proves who he is, by the id of his record.
+func (g *Gate) Ways(ctx context.Context) (map[string][]Credential, error) {
+	out := map[string][]Credential{}
+	err := g.read(ctx, func(rd *store.Reader) error {
+		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityCredential)) {
+			if err != nil {
+				return err
+			}
+			if c := credentialOf(rd, r); c.Until.IsZero() || g.cfg.Now().Before(c.Until) {
+				user := r.Value(crm.CredentialUser).Str()
+				out[user] = append(out[user], c)
+			}
+		}
+		return nil
+	})
+	return out, err
+}

@@ -57,7 +57,10 @@ type plan struct{ masters, replicas, accounts int }
 // requests returns what head office asks for before the run: the catalogue,
 // territories, sites, nodes and some customers.
 func (p plan) requests() []crm.Request {
-	out := catalog.Requests("founder")
+	var out []crm.Request
+	for _, e := range catalog.Entities() { // one Rev each, as when the fixed seeds were found
+		out = append(out, crm.Request{Actor: "founder", Intent: "catalog.install", Ops: crm.MetadataOps(e)})
+	}
 	for _, t := range p.territories() {
 		out = append(out, made(crm.EntityTerritory, "territory/"+t, crm.Input{Field: crm.TerritoryCode, Value: crm.TextValue(t)},
 			crm.Input{Field: crm.TerritoryName, Value: crm.TextValue("Territory " + t)}))

@@ -54,7 +54,7 @@ func (n *Network) between(a, b string, cut, bothWays bool) error {
 }
 
 func (n *Network) around(site string, cut bool) error {
-	i, err := n.cfg.Matrix.find(site)
+	i, err := n.cfg.Matrix.Index(site)
 	if err != nil {
 		return fmt.Errorf("wansim: %w", err)
 	}
@@ -92,11 +92,11 @@ func (n *Network) set(links []*link, cut bool) {
 }
 
 func (n *Network) pair(a, b string) (int, int, error) {
-	i, err := n.cfg.Matrix.find(a)
+	i, err := n.cfg.Matrix.Index(a)
 	if err != nil {
 		return 0, 0, fmt.Errorf("wansim: %w", err)
 	}
-	j, err := n.cfg.Matrix.find(b)
+	j, err := n.cfg.Matrix.Index(b)
 	if err != nil {
 		return 0, 0, fmt.Errorf("wansim: %w", err)
 	}

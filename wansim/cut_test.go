@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 func TestCut_HoldsUntilHeal(t *testing.T) {
@@ -229,7 +231,7 @@ func TestLinks(t *testing.T) {
 }
 
 func TestCut_BadSites(t *testing.T) {
-	n := New(Config{Matrix: Uniform(ms, "oslo", "pune")})
+	n := New(Config{Matrix: wan.Uniform(ms, "oslo", "pune")})
 	for name, err := range map[string]error{
 		"first":   n.Cut("osla", "pune"),
 		"second":  n.Heal("pune", "osla"),

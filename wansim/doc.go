@@ -1,9 +1,9 @@
 // Package wansim is a simulated wide-area network: hosts in cities, and between
 // them [net.Conn], [net.Listener] and [net.PacketConn] with the round trips of a
-// measured [Matrix], limited bandwidth, loss, jitter and cuts. The same code runs
+// measured [wan.Matrix], limited bandwidth, loss, jitter and cuts. The same code runs
 // in virtual time inside a testing/synctest bubble and in real time.
 //
-//	net := wansim.New(wansim.Config{Matrix: wansim.World()})
+//	net := wansim.New(wansim.Config{Matrix: wan.World()})
 //	defer net.Close()
 //	lis, err := net.Host("Frankfurt", "m0").Listen("7000")
 //	conn, err := net.Host("Tokyo", "tokyo").Dial(ctx, "m0:7000") // 221.7625 ms

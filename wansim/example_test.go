@@ -6,11 +6,12 @@ import (
 	"io"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
 
 func Example() {
-	matrix, err := wansim.World().Subset("Frankfurt", "Paris")
+	matrix, err := wan.World().Subset("Frankfurt", "Paris")
 	if err != nil {
 		panic(err)
 	}

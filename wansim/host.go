@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // A Host is one machine, or one process, at a site. It lives until [Host.Crash];
@@ -28,7 +30,7 @@ type Host struct {
 func (h *Host) Name() string { return h.name }
 
 // Site returns where the host stands.
-func (h *Host) Site() Site { return h.net.cfg.Matrix.Sites[h.site] }
+func (h *Host) Site() wan.Site { return h.net.cfg.Matrix.Sites[h.site] }
 
 // Listen accepts connections to "name:port". Port is a decimal number; "0" or ""
 // chooses a free one. The error wraps syscall.EADDRINUSE if the port is taken and

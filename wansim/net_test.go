@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 const ms = time.Millisecond
@@ -18,9 +20,9 @@ const ms = time.Millisecond
 // slope has 80 ms from oslo to pune, 30 ms from pune to oslo.
 const slope = "from,to,rtt_ms\noslo,pune,160\npune,oslo,60\n"
 
-func mustParse(tb testing.TB, text string) *Matrix {
+func mustParse(tb testing.TB, text string) *wan.Matrix {
 	tb.Helper()
-	m, err := ParseMatrix(strings.NewReader(text), "test.csv")
+	m, err := wan.ParseMatrix(strings.NewReader(text), "test.csv")
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -31,7 +33,7 @@ func mustParse(tb testing.TB, text string) *Matrix {
 func bubble(t *testing.T, cfg Config, f func(*testing.T, *Network)) {
 	t.Helper()
 	if cfg.Matrix == nil {
-		cfg.Matrix = Uniform(80*ms, "oslo", "pune", "lima")
+		cfg.Matrix = wan.Uniform(80*ms, "oslo", "pune", "lima")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		n := New(cfg)

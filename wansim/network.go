@@ -9,12 +9,14 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // A Config says what a network is like. Bandwidth, Loss and Jitter apply to links
 // between sites; within a site there is only its round trip.
 type Config struct {
-	Matrix       *Matrix       // sites and round trips; nil means World()
+	Matrix       *wan.Matrix   // sites and round trips; nil means wan.World()
 	Seed         uint64        // of loss and jitter
 	Bandwidth    int64         // bytes/s of each directed link, shared first come, first served; 0 means unlimited
 	Loss         float64       // 0..1, chance of a packet of up to 1460 bytes to be lost: a datagram is gone, a stream waits max(200 ms, 2 RTT) for it
@@ -40,7 +42,7 @@ type Network struct {
 // New returns a network without hosts. It panics if cfg makes no sense.
 func New(cfg Config) *Network {
 	if cfg.Matrix == nil {
-		cfg.Matrix = World()
+		cfg.Matrix = wan.World()
 	}
 	if cfg.StallTimeout == 0 {
 		cfg.StallTimeout = 15 * time.Second
@@ -71,7 +73,7 @@ func (cfg *Config) validate() error {
 	case cfg.LocalRTT < 0 || cfg.StallTimeout < 0 || cfg.DialTimeout < 0:
 		return fmt.Errorf("a negative duration in %+v", *cfg)
 	}
-	return nil
+	return cfg.Matrix.Complete()
 }
 
 func (cfg *Config) links() [][]*link {
@@ -80,9 +82,9 @@ func (cfg *Config) links() [][]*link {
 	for i, from := range m.Sites {
 		links[i] = make([]*link, len(m.Sites))
 		for j, to := range m.Sites {
-			l := &link{from: from.Name, to: to.Name, delay: m.rtt[i][j] / 2}
+			l := &link{from: from.Name, to: to.Name, delay: m.At(i, j) / 2}
 			if i != j {
-				l.rto = max(200*time.Millisecond, m.rtt[i][j]+m.rtt[j][i])
+				l.rto = max(200*time.Millisecond, m.At(i, j)+m.At(j, i))
 				l.bandwidth, l.loss, l.jitter = cfg.Bandwidth, cfg.Loss, cfg.Jitter
 			} else if cfg.LocalRTT > 0 {
 				l.delay = cfg.LocalRTT / 2
@@ -94,13 +96,13 @@ func (cfg *Config) links() [][]*link {
 }
 
 // Matrix returns what the network was made from.
-func (n *Network) Matrix() *Matrix { return n.cfg.Matrix }
+func (n *Network) Matrix() *wan.Matrix { return n.cfg.Matrix }
 
 // Host returns the host called name, which it puts at the site if there is none
 // or it has crashed. It panics if the matrix has no such site, if the host is up
 // elsewhere, or if the name is empty or has a colon.
 func (n *Network) Host(site, name string) *Host {
-	i, err := n.cfg.Matrix.find(site)
+	i, err := n.cfg.Matrix.Index(site)
 	if err != nil {
 		panic("wansim: host " + name + ": " + err.Error())
 	}

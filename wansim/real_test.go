@@ -4,11 +4,13 @@ import (
 	"io"
 	"testing"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // In real time a ping takes its round trip, and not much more.
 func TestRealTime_RoundTrip(t *testing.T) {
-	n := New(Config{Matrix: Uniform(20*ms, "oslo", "pune")})
+	n := New(Config{Matrix: wan.Uniform(20*ms, "oslo", "pune")})
 	defer n.Close()
 	client, server := connected(t, n)
 	go io.Copy(server, server)
@@ -30,7 +32,7 @@ func TestRealTime_RoundTrip(t *testing.T) {
 
 // BenchmarkConn_NoDelay is the ceiling of a connection in real time.
 func BenchmarkConn_NoDelay(b *testing.B) {
-	n := New(Config{Matrix: Uniform(0, "oslo", "pune")})
+	n := New(Config{Matrix: wan.Uniform(0, "oslo", "pune")})
 	defer n.Close()
 	client, server := connected(b, n)
 	go io.Copy(io.Discard, server)

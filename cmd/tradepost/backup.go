@@ -1,120 +1,358 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
-type backupText struct {
-	SchemaVersion int    `json:"schema_version"`
-	File          string `json:"file"`
-	Announced     bool   `json:"announced,omitempty"` // left out where nobody was told
-	master.BackupInfo
-}
-
-// runsAlone marks a command that does something itself and has others below.
-const runsAlone = "runs-alone"
-
 func (c *cli) backupCommand() *cobra.Command {
-	var to string
-	cmd := &cobra.Command{
-		Use: "backup --to FILE", Short: "Back up the masters' data",
-		Long: `Write a backup of the masters' data, as the master at --addr holds it, to a file
-on this machine: the cluster goes on meanwhile. The file is written under another
-name, synced and checked whole, and gets its name only then; a file that exists is
-not replaced. Then the cluster is told, so that branches may forget the edits that
-the backup holds: keep the file, and keep it elsewhere. After a restore of an older
-backup than the last one that was announced a branch may lack edits to send again.
-
-Ask a follower rather than the leader, and one that is near: while the file is
-on its way, the master keeps what changes meanwhile beside it.`,
-		Example: `  tradepost backup --to /backup/tradepost-2026-11-21.db
-  tradepost backup verify /backup/tradepost-2026-11-21.db`,
-		Args: want(), Annotations: map[string]string{runsAlone: ""},
-	}
-	cmd.Flags().StringVar(&to, "to", "", "file to write; must not exist")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if to == "" {
-			return usage("--to", "name the file to write, such as --to /backup/tradepost.db")
-		}
-		api, err := c.client()
-		if err != nil {
-			return err
-		}
-		quick := *api
-		unlimited := *api.HTTP
-		unlimited.Timeout = 0
-		api.HTTP = &unlimited
-		info, err := node.SaveBackup(cmd.Context(), to, func(w io.Writer) error { return api.Backup(cmd.Context(), w) })
-		if err != nil {
-			return err
-		}
-		if err := quick.AnnounceBackup(cmd.Context(), info); err != nil {
-			return fmt.Errorf("%s is a good backup, but branches do not know of it (`tradepost backup announce` tells them): %w", to, err)
-		}
-		return c.printBackup(to, info, true)
-	}
-	cmd.AddCommand(c.backupVerify(), c.backupAnnounce())
-	return cmd
+	return grouped(&cobra.Command{
+		Use: "backup", Short: "Encrypted backups in a directory or an S3 bucket",
+		Long: `A backup is a snapshot and a master's identity, encrypted with age, in a directory
+or an S3-compatible bucket. schedule and run ask the master at --addr. The others
+go to the target themselves, and work when no master is left. See docs/backup.md.`,
+	}, c.backupSchedule(), c.backupRun(), c.backupList(), c.backupVerify(), c.backupDrill(), c.backupRestore())
 }
 
-func (c *cli) backupVerify() *cobra.Command {
+func (c *cli) backupSchedule() *cobra.Command {
 	return &cobra.Command{
-		Use: "verify FILE", Short: "Check a backup whole and say what it holds", Args: want("FILE"),
-		Long: `Read a backup file on this machine whole: its checksum, its structure, every
-invariant of its data, and that it holds what it says. The file is only read.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := node.VerifyBackup(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return c.printBackup(args[0], info, false)
-		},
-	}
-}
+		Use: "schedule", Short: "Show when a master backs up, where to, and how that goes", Args: want(),
+		Long: `Show the schedule of the master at --addr: the last backup and the next, the last
+drill, and what has failed. The schedule is part of the master's settings:
 
-func (c *cli) backupAnnounce() *cobra.Command {
-	return &cobra.Command{
-		Use: "announce FILE", Short: "Tell the cluster of a backup that could not be announced when it was made", Args: want("FILE"),
-		Long: `Check a backup file whole and tell the cluster, through the master at --addr, that
-it is safe: branches may then forget the edits that it holds. tradepost backup does
-this by itself.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := node.VerifyBackup(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
+  backup:
+    target: /var/backups/tradepost   # or s3://bucket/prefix?endpoint=https://host
+    recipients: [age1…]              # printed by: age-keygen -o backup.key
+    every: 6h
+    keep: {last: 4, daily: 7, weekly: 4, monthly: 0}
+
+To change it, edit that master's settings file and run tradepost node restart NODE.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.client()
 			if err != nil {
 				return err
 			}
-			if err := api.AnnounceBackup(cmd.Context(), info); err != nil {
+			s, err := api.BackupSchedule(cmd.Context())
+			if err != nil {
 				return err
 			}
-			return c.printBackup(args[0], info, true)
+			return c.print(one(s), func(w io.Writer) {
+				backupScheduleGrid(s).render(w)
+				fmt.Fprintln(w, "\nTo change it, edit `backup:` in this master's settings and run `tradepost node restart NODE`.")
+			})
 		},
 	}
 }
 
-func (c *cli) printBackup(file string, b master.BackupInfo, announced bool) error {
-	return c.print(backupText{schemaVersion, file, announced, b}, func(w io.Writer) {
-		g := columns("what", "state")
-		g.whole = true
-		g.add("file", file)
-		g.add("cluster", b.Cluster)
-		g.add("holds", fmt.Sprintf("rev %d of timeline %d, raft index %d", b.Rev, b.Timeline, b.RaftIndex))
-		g.add("taken", b.Taken.Format("2006-01-02 15:04:05 UTC"))
-		g.add("database", size(b.Size))
-		g.add("sha256 of it", b.SHA256)
-		g.add("checked", "whole: every invariant holds")
-		if announced {
-			g.add("announced", "branches may forget the edits that it holds")
+func backupScheduleGrid(s backup.Schedule) *grid {
+	g := columns("what", "state")
+	g.whole = true
+	g.add("target", s.Target)
+	g.add("every", time.Duration(s.EverySeconds)*time.Second)
+	g.add("keeps", s.Keep)
+	g.add("encrypted for", strings.Join(s.Recipients, ", "))
+	if s.Backups == 0 {
+		g.add("backups", "none yet")
+	} else {
+		g.add("backups", fmt.Sprintf("%d, back to %s", s.Backups, inUTC(s.Oldest)))
+		g.add("last", fmt.Sprintf("%s, rev %d, %s, by node %d", inUTC(s.Last.Taken), s.Last.Rev, size(s.Last.Size), s.Last.Node))
+	}
+	g.add("next", inUTC(s.Next))
+	if s.Drill.At.IsZero() {
+		g.add("last drill", "never: run tradepost backup drill")
+	} else {
+		g.add("last drill", inUTC(s.Drill.At)+", passed by "+s.Drill.Backup)
+	}
+	if s.Failure != nil {
+		g.add("failed", inUTC(s.Failure.At)+": "+s.Failure.Error)
+	}
+	return g
+}
+
+func (c *cli) backupRun() *cobra.Command {
+	return &cobra.Command{
+		Use: "run", Short: "Have a master make a backup now", Args: want(),
+		Long: `Have the master at --addr do now what it does on schedule: take a snapshot, check
+it, encrypt it, write it to the target, read it back, announce it to the branches,
+and remove the backups that have expired. The command waits for all of that.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.client()
+			if err != nil {
+				return err
+			}
+			made, err := withoutTimeout(api).RunBackup(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if made.Warning != "" {
+				c.note("The backup is good, but: %s", made.Warning)
+			}
+			g := manifestGrid(made.Manifest)
+			g.add("target", made.Target)
+			for _, name := range made.Removed {
+				g.add("expired", name)
+			}
+			return c.print(one(made), g.render)
+		},
+	}
+}
+
+func manifestGrid(m backup.Manifest) *grid {
+	g := columns("what", "state")
+	g.whole = true
+	g.add("backup", m.Name)
+	g.add("holds", fmt.Sprintf("rev %d of timeline %d", m.Rev, m.Timeline))
+	g.add("taken", inUTC(m.Taken))
+	g.add("size", size(m.Size))
+	return g
+}
+
+// backupFlags say where backups are, and what opens them.
+type backupFlags struct {
+	config, from, credentials string
+	identity, scratch         string
+}
+
+func (bf *backupFlags) register(cmd *cobra.Command) {
+	f := cmd.Flags()
+	if f.Lookup("config") == nil {
+		f.StringVar(&bf.config, "config", "", "YAML file of a master's settings (default: $TRADEPOST_CONFIG, or none)")
+	}
+	f.StringVar(&bf.from, "from", "", "directory, or s3://bucket/prefix?endpoint=URL&region=NAME (default: backup.target of --config)")
+	f.StringVar(&bf.credentials, "credentials-file", "", "keys for S3, as in ~/.aws/credentials (default: backup.credentials_file of --config, or the AWS_ variables)")
+}
+
+const (
+	backupIdentityHelp = "file with a private key, as age-keygen has written it; - for standard input"
+	backupScratchHelp  = "directory in which the backup lies decrypted meanwhile (default: $TMPDIR)"
+	maxAgeIdentity     = 64 << 10 // bytes
+)
+
+// everyNetwork lets the command line call whatever its user names.
+var everyNetwork = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+
+func (c *cli) backupInventory(ctx context.Context, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
+	s := node.DefaultSettings()
+	if path, _ := c.lookup("TRADEPOST_CONFIG"); cmp.Or(bf.config, path) != "" {
+		if err := s.LoadFile(cmp.Or(bf.config, path)); err != nil {
+			return nil, inv, err
 		}
-		g.render(w)
-	})
+	}
+	at := backup.Settings{Target: cmp.Or(bf.from, s.Backup.Target), CredentialsFile: cmp.Or(bf.credentials, s.Backup.CredentialsFile)}
+	if at.Target == "" {
+		return nil, inv, usage("--from", "name the directory or bucket of the backups, or with --config the settings that do")
+	}
+	if abs, err := filepath.Abs(at.Target); err == nil && !strings.Contains(at.Target, "://") {
+		at.Target = abs
+	}
+	if t, err = backup.Open(at, everyNetwork); err != nil {
+		return nil, inv, err
+	}
+	ctx, cancel := c.deadline(ctx)
+	defer cancel()
+	inv, err = t.Inventory(ctx)
+	return t, inv, err
+}
+
+// findBackup returns the backup that args name, or the latest.
+func (c *cli) findBackup(ctx context.Context, bf *backupFlags, args []string) (*backup.Target, backup.Manifest, error) {
+	t, inv, err := c.backupInventory(ctx, bf)
+	if err != nil {
+		return nil, backup.Manifest{}, err
+	}
+	m, err := inv.Find(cmp.Or(args...))
+	return t, m, err
+}
+
+// withUnpacked calls use while the backup lies decrypted in bf.scratch.
+func (c *cli) withUnpacked(ctx context.Context, bf *backupFlags, t *backup.Target, m backup.Manifest, use func(*node.Unpacked) error) error {
+	if bf.identity == "" {
+		return usage("--identity", "name the file with the private key of %s", strings.Join(m.Recipients, " or "))
+	}
+	identities, err := c.input(bf.identity, maxAgeIdentity)
+	if err != nil {
+		return err
+	}
+	c.note("Fetching and checking %s (%s).", m.Name, size(m.Size))
+	u, err := node.Unpack(ctx, t, m, identities, bf.scratch, node.Env{Now: c.now})
+	if err != nil {
+		return err
+	}
+	return cmp.Or(use(u), u.Close())
+}
+
+func (c *cli) backupList() *cobra.Command {
+	var bf backupFlags
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the backups of a target, newest first", Args: want(),
+		Example: `  tradepost backup list --config /etc/tradepost/tradepost.yaml
+  tradepost backup list --from 's3://backups/crm?endpoint=https://s3.example.com'`,
+	}
+	bf.register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		_, inv, err := c.backupInventory(cmd.Context(), &bf)
+		if err != nil {
+			return err
+		}
+		for _, name := range inv.Unreadable {
+			c.note("%s is left out: it is damaged, or of a newer tradepost.", name)
+		}
+		g := columns("taken", "timeline", "rev", "size", "drill", "name")
+		g.right, g.whole = []int{2, 3}, true
+		for _, m := range inv.Backups {
+			drill := "-"
+			if inv.Drills[m.Cluster].Backup == m.Name {
+				drill = "passed"
+			}
+			g.add(inUTC(m.Taken), m.Timeline, m.Rev, size(m.Size), drill, m.Name)
+		}
+		return c.print(list(inv.Backups), g.render)
+	}
+	return cmd
+}
+
+type backupVerifiedText struct {
+	backup.Manifest
+	Decrypted bool `json:"decrypted"` // and its data checked whole
+}
+
+func (c *cli) backupVerify() *cobra.Command {
+	var bf backupFlags
+	cmd := &cobra.Command{
+		Use: "verify [NAME]", Short: "Check that a backup is intact", Args: want("[NAME]"),
+		Long: `Read a backup, the latest unless one is named, and compare its checksum. With
+--identity it is also decrypted, and every invariant of its data is checked.`,
+		Example: `  tradepost backup verify --from /var/backups/tradepost --identity backup.key`,
+	}
+	bf.register(cmd)
+	cmd.Flags().StringVar(&bf.identity, "identity", "", backupIdentityHelp)
+	cmd.Flags().StringVar(&bf.scratch, "scratch", "", backupScratchHelp)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t, m, err := c.findBackup(cmd.Context(), &bf, args)
+		if err != nil {
+			return err
+		}
+		g := manifestGrid(m)
+		if bf.identity == "" {
+			g.add("checked", "its checksum; --identity checks what is in it")
+			err = t.Verify(cmd.Context(), m)
+		} else {
+			g.add("checked", "decrypted and whole: every invariant holds")
+			err = c.withUnpacked(cmd.Context(), &bf, t, m, func(*node.Unpacked) error { return nil })
+		}
+		if err != nil {
+			return err
+		}
+		return c.print(one(backupVerifiedText{m, bf.identity != ""}), g.render)
+	}
+	return cmd
+}
+
+type drillText struct {
+	backup.Manifest
+	Territories []node.DrillRow `json:"territories"`
+	Seconds     float64         `json:"seconds"`
+}
+
+func (c *cli) backupDrill() *cobra.Command {
+	var bf backupFlags
+	cmd := &cobra.Command{
+		Use: "drill [NAME] --identity FILE", Short: "Restore a backup into a scratch cluster and compare digests", Args: want("[NAME]"),
+		Long: `Prove that a backup, the latest unless one is named, brings the cluster back: it is
+restored into a scratch cluster of one master, which must elect itself, decide an
+edit, and serve every territory with the digest that it has in the backup.
+
+The scratch master has no network and is removed afterwards, so a drill is safe
+beside the real cluster. It needs room for the database twice. A drill that has
+passed is recorded in the target, where the masters find it for their metrics.`,
+		Example: `  tradepost backup drill --from /var/backups/tradepost --identity backup.key`,
+	}
+	bf.register(cmd)
+	cmd.Flags().StringVar(&bf.identity, "identity", "", backupIdentityHelp)
+	cmd.Flags().StringVar(&bf.scratch, "scratch", "", backupScratchHelp)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, began := cmd.Context(), c.now()
+		t, m, err := c.findBackup(ctx, &bf, args)
+		if err != nil {
+			return err
+		}
+		return c.withUnpacked(ctx, &bf, t, m, func(u *node.Unpacked) error {
+			rows, err := u.Drill(ctx, node.Env{Now: c.now})
+			if err != nil {
+				return err
+			}
+			if err := t.RecordDrill(ctx, m, c.now()); err != nil {
+				c.note("The drill has passed, but the masters will not know: %v", err)
+			}
+			d := drillText{m, rows, c.now().Sub(began).Seconds()}
+			return c.print(one(d), d.render)
+		})
+	}
+	return cmd
+}
+
+func (d drillText) render(w io.Writer) {
+	g := columns("territory", "records", "digest in backup", "digest restored")
+	g.right = []int{1}
+	for _, r := range d.Territories {
+		g.add(r.Territory, r.Records, fmt.Sprintf("%.16s", r.Backup), fmt.Sprintf("%.16s", r.Restored))
+	}
+	g.render(w)
+	fmt.Fprintf(w, "\nPassed in %.1f s: rev %d was restored, the scratch cluster decided an edit, and all %d digests are equal.\n", d.Seconds, d.Rev, len(d.Territories))
+}
+
+func (c *cli) backupRestore() *cobra.Command {
+	var rf restoreFlags
+	var bf backupFlags
+	cmd := &cobra.Command{
+		Use: "restore [NAME] --identity FILE", Short: "Begin a cluster anew from a backup", Args: want("[NAME]"),
+		Long: `Fetch a backup, the latest unless one is named, and restore its snapshot. If --dir
+holds no node, as on a new machine, it becomes that of the master that made the
+backup; it must then be reached at an address that one of the masters had.
+
+` + restoreHelp,
+		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --identity backup.key`,
+	}
+	rf.register(cmd)
+	bf.register(cmd)
+	cmd.Flags().StringVar(&bf.identity, "identity", "", backupIdentityHelp)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		s, err := c.settings(&rf.settingsFlags, cmd.Flags())
+		if err != nil {
+			return err
+		}
+		bf.config, bf.scratch = rf.config, s.Dir
+		t, m, err := c.findBackup(cmd.Context(), &bf, args)
+		if err != nil {
+			return err
+		}
+		return c.withUnpacked(cmd.Context(), &bf, t, m, func(u *node.Unpacked) error {
+			if node.Exists(s.Dir) {
+				return c.restoreInPlace(cmd, &rf, s, u.Snapshot)
+			}
+			// A refusal must not leave the identity of a living master where it could be run.
+			unpacked := s
+			unpacked.Dir = u.Dir
+			if err := c.mayRestore(cmd.Context(), &rf, unpacked, u.Snapshot, s.Dir); err != nil {
+				return err
+			}
+			if err := u.GiveIdentity(s.Dir); err != nil {
+				return err
+			}
+			c.note("A backup holds no keys of sealed fields: bring them back with `tradepost key import` before the master runs.")
+			return c.restoreSnapshot(cmd, &rf, s, u.Snapshot)
+		})
+	}
+	return cmd
 }

@@ -13,7 +13,38 @@ import (
 )
 
 func (c *cli) customerCommand() *cobra.Command {
-	return grouped(&cobra.Command{Use: "customer", Short: "What there is to know of a customer"}, c.customerShow(), c.customerToken())
+	return grouped(&cobra.Command{Use: "customer", Short: "What there is to know of a customer"}, c.customerShow(), c.customerInvite(), c.customerToken())
+}
+
+func (c *cli) customerInvite() *cobra.Command {
+	var end bool
+	cmd := &cobra.Command{
+		Use: "invite CONTACT-ID", Short: "Let a customer use the portal, and send a link to it", Args: want("CONTACT-ID"),
+		Long: `Let the person of a contact use the portal of this node, where customers see their
+orders, invoices and cases, and send a link by which they get in once, within 3 days.
+If the node sends no mail the link is printed: pass it on, and to nobody else.`,
+		Example: `  tradepost customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab
+  tradepost customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab --end`,
+	}
+	cmd.Flags().BoolVar(&end, "end", false, "let them use it no more; who is signed in is out at once")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		if end {
+			if _, err := api.Patch(cmd.Context(), "contact", args[0], "", httpapi.Fields{"portal": false}, 0); err != nil {
+				return err
+			}
+			return c.printDone("ended the use of the portal by", args[0])
+		}
+		in, err := api.InviteCustomer(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		return c.print(one(in), invited(api, in))
+	}
+	return cmd
 }
 
 func (c *cli) customerToken() *cobra.Command {

@@ -206,6 +206,22 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 	return crm.Receipt{Node: deskNode, Seq: d.seq, Outcome: &o}, err
 }
 
+func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m := req.Mutation(deskNode, deskLineage, true)
+	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
+	err = d.base.View(func(tx *store.Tx) error {
+		dec, err = crm.Decide(tx, m, d.env(crm.Pending, m.HLC))
+		return err
+	})
+	return dec, err
+}
+
+func (d *desk) env(rev crm.Rev, at crm.HLC) crm.Env {
+	return crm.Env{Rev: rev, HLC: at, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}}
+}
+
 // far takes an edit whose author had not seen what this desk shows.
 func (d *desk) far(req crm.Request) crm.Outcome {
 	d.mu.Lock()
@@ -228,7 +244,7 @@ func (d *desk) decide(node crm.NodeID, req crm.Request) (crm.Outcome, error) {
 		if err != nil {
 			return err
 		}
-		if dec, err = crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}}); err != nil {
+		if dec, err = crm.Decide(tx, m, d.env(rev+1, m.HLC)); err != nil {
 			return err
 		}
 		if o := dec.Outcome; o.Kind == crm.Rejected {

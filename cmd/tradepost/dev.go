@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,9 @@ func (c *cli) devCommand() *cobra.Command {
 directory and HTTP port, joined over a WAN with the round trips of real cities, and
 filled with the data of a sample company. It goes on until interrupted.
 
+It starts the nodes that tradepost apply adds. With --clients it tells after each
+rollout how many requests failed, how many edits were lost, and how long reads take.
+
 With --story it tells a story instead: a branch is cut off, goes on working,
 crashes, comes back, and nothing is lost. The exit code is 0 only if every line of
 the story held.`,
@@ -29,6 +33,8 @@ the story held.`,
 	}
 	f := cmd.Flags()
 	f.IntVar(&o.Sites, "sites", devcluster.DefaultSites, "branches")
+	f.StringSliceVar(&o.Cities, "cities", nil, "cities of the branches (default: far from each other)")
+	f.StringSliceVar(&o.Clients, "clients", nil, "cities from which clients keep writing and reading, wherever discovery sends them")
 	f.StringVar(&o.WAN, "wan", "world", "world, or a CSV file of round trips between cities")
 	f.IntVar(&o.Accounts, "accounts", devcluster.DefaultAccounts, "accounts of the sample company; 0: no data")
 	f.StringVar(&o.Dir, "dir", "", "where the nodes' directories are made (default: a temporary directory)")
@@ -36,6 +42,8 @@ the story held.`,
 	f.BoolVar(&o.Story, "story", false, "tell the story and exit")
 	f.IntVar(&o.HTTPPort, "http-port", 8400, "HTTP port of the first node, the others count on; 0: any free ports, as with --story")
 	f.Uint64Var(&o.Seed, "seed", 1, "seed of the sample data")
+	traces := f.String("traces", "", "send a trace of every edit to this OTLP/HTTP collector, as http://127.0.0.1:4318")
+	o.Configure = func(s *node.Settings) { s.Traces = node.Traces{Endpoint: *traces, Sample: 1} }
 	f.StringVar(&level, "log-level", "off", "logs of the nodes on standard error: off, debug, info, warn or error")
 	complete(cmd, "wan", "world")
 	complete(cmd, "log-level", "off", "debug", "info", "warn", "error")
@@ -46,6 +54,12 @@ the story held.`,
 		}
 		if o.Story && !cmd.Flags().Changed("http-port") {
 			o.HTTPPort = 0
+		}
+		if !o.Story {
+			o.ProbeEvery = 15 * time.Second
+		}
+		if len(o.Cities) > 0 && !cmd.Flags().Changed("sites") {
+			o.Sites = len(o.Cities)
 		}
 		if o.Sites < 1 {
 			return usage("--sites", "%d is not 1 or more", o.Sites)

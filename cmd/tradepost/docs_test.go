@@ -13,7 +13,7 @@ import (
 )
 
 // pages are those whose blocks of commands people copy.
-var pages = []string{"../../README.md", "../../docs/customize.md", "../../docs/import.md", "../../docs/restore.md", "../../docs/relays.md", "../../docs/service.md", "../../docs/rules.md", "../../docs/stock.md", "../../docs/desk.md", "../../docs/currencies.md", "../../docs/sales.md", "../../docs/audit.md", "../../docs/rights.md", "../../docs/insider.md", "../../docs/sign-in.md", "../../docs/security.md", "../../docs/vault.md"}
+var pages = []string{"../../README.md", "../../docs/operator.md", "../../docs/customize.md", "../../docs/discovery.md", "../../docs/observe.md", "../../docs/import.md", "../../docs/restore.md", "../../docs/backup.md", "../../docs/operate.md", "../../docs/cells.md", "../../docs/relays.md", "../../docs/service.md", "../../docs/rules.md", "../../docs/stock.md", "../../docs/desk.md", "../../docs/currencies.md", "../../docs/sales.md", "../../docs/audit.md", "../../docs/rights.md", "../../docs/insider.md", "../../docs/sign-in.md", "../../docs/security.md", "../../docs/vault.md", "../../docs/apply.md", "../../docs/placement.md", "../../docs/wan.md", "../../docs/top.md"}
 
 // TestDocumentedCommands: every line of the pages that runs tradepost, and every
 // example of the help, names a command, flags and arguments that exist.
@@ -122,7 +122,7 @@ func TestMentionedCommands(t *testing.T) {
 		for _, m := range mention.FindAllStringSubmatch(string(b), -1) {
 			count++
 			cmd, rest, err := tree().Find(strings.Fields(m[1]))
-			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && !(hasAnnotation(cmd) && strings.HasPrefix(rest[0], "-")) {
+			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && !(hasAnnotation(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)) {
 				t.Errorf("%s: `tradepost %s`: no such command, %v", path, m[1], err)
 			}
 		}

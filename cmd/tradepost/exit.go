@@ -13,11 +13,14 @@ import (
 
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/egress"
 	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/rollout"
 	"github.com/tradepost-crm/tradepost/signin"
 	"github.com/tradepost-crm/tradepost/vault"
 )
@@ -82,7 +85,17 @@ var exitCodes = map[crm.Code]int{
 	audit.CodeUnavailable: exitFailed,
 	datafile.CodeFileType: exitUsage,
 	egress.CodeRefused:    exitFailed,
+	mail.CodeRefused:      exitFailed,
+	mail.CodeUnavailable:  exitUnavailable,
 	crm.CodeTampered:      exitFailed,
+
+	backup.CodeTarget:   exitUnavailable,
+	backup.CodeIdentity: exitDenied,
+
+	rollout.CodeEdited: exitFailed,
+	rollout.CodeStale:  exitFailed,
+	rollout.CodeUnsafe: exitFailed,
+	rollout.CodeBusy:   exitFailed,
 
 	vault.CodeShut:        exitUnavailable,
 	vault.CodeUnsupported: exitFailed,
@@ -91,6 +104,11 @@ var exitCodes = map[crm.Code]int{
 	node.CodeMastersLive: exitFailed,
 	node.CodeNewerHere:   exitFailed,
 
+	httpapi.CodeNotServing:     exitUnavailable,
+	httpapi.CodeRestarting:     exitUnavailable,
+	httpapi.CodeOutcomeUnknown: exitDeadline,
+	codeUnanswered:             exitDeadline,
+
 	httpapi.CodeTooMuch:   exitDenied,
 	httpapi.CodeLoad:      exitDeadline,
 	httpapi.CodeMethod:    exitFailed,
@@ -98,24 +116,27 @@ var exitCodes = map[crm.Code]int{
 	codeUsage:             exitUsage,
 	codeAttention:         exitAttention,
 	codeRows:              exitFailed,
+	codeUnfit:             exitFailed,
 }
 
 // The codes that only this program knows.
 const (
 	codeUsage     crm.Code = "usage"     // the command line is wrong
 	codeAttention crm.Code = "attention" // with --detailed-exitcode: there is something to look at
+	codeUnfit     crm.Code = "unfit"     // a node does not work on this machine
 )
 
 // remedies say what to do where the message of a code cannot know.
 var remedies = map[crm.Code]string{
-	crm.CodeNoLeader:     "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
-	crm.CodeDeleted:      "`tradepost record restore` brings it back",
-	crm.CodeStale:        "the node is behind or cut off; `tradepost status` says how far",
-	crm.CodeTimeout:      "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
-	crm.CodeUnauthorized: "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
-	crm.CodeInternal:     "the node's log tells more",
-	node.CodeNewerHere:   "--" + giveUpFlag + " does it all the same: " + giveUpHelp,
-	node.CodeMastersLive: "--" + abandonFlag + " does it all the same: " + abandonHelp,
+	crm.CodeNoLeader:       "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
+	httpapi.CodeNotServing: "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
+	crm.CodeDeleted:        "`tradepost record restore` brings it back",
+	crm.CodeStale:          "the node is behind or cut off; `tradepost status` says how far",
+	crm.CodeTimeout:        "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
+	crm.CodeUnauthorized:   "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
+	crm.CodeInternal:       "the node's log tells more",
+	node.CodeNewerHere:     "--" + giveUpFlag + " does it all the same: " + giveUpHelp,
+	node.CodeMastersLive:   "--" + abandonFlag + " does it all the same: " + abandonHelp,
 }
 
 // unreachable is the remedy where the node at --addr did not answer.
@@ -139,13 +160,16 @@ func exitCode(err error) int {
 // codeOf returns the code of any error a command can end with.
 func codeOf(err error) crm.Code { return plain(err).Code }
 
+// interrupted is the message of a command that a signal has ended. No longer --timeout would have helped it.
+const interrupted = "interrupted"
+
 // plain returns the error for people in err's chain, or what stands for it.
 func plain(err error) *crm.Error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || timedOut(err):
 		return &crm.Error{Code: crm.CodeTimeout, Message: "no answer in time"}
 	case errors.Is(err, context.Canceled):
-		return &crm.Error{Code: crm.CodeTimeout, Message: "interrupted"}
+		return &crm.Error{Code: crm.CodeTimeout, Message: interrupted}
 	}
 	if e, ok := errors.AsType[*crm.Error](err); ok {
 		return e
@@ -224,7 +248,7 @@ func (c *cli) complain(cmd *cobra.Command, err error) {
 	if e.Code == codeUsage && cmd != nil {
 		remedy = "`" + cmd.CommandPath() + " --help` shows how it is used"
 	}
-	if remedy != "" {
+	if remedy != "" && e.Message != interrupted {
 		c.note("  %s", remedy)
 	}
 }

@@ -74,7 +74,7 @@ func TestImportOnlyWrongRowsFail(t *testing.T) {
 	}
 	failures := read(t, name+".failed.csv")
 	for _, piece := range []string{
-		"external_id,name,employees,rating,email,error_line,error_code,error\n",
+		"external_id,name,employees,rating,email,error_line,error_code,error,error_columns\n",
 		`K40,Account 40,seven,hot,a40@example.com,42,invalid,"column 3 (employees): ""seven"" is not a whole number"`,
 		`K120,Account 120,7,lukewarm,a120@example.com,122,invalid,`,
 		`K121,Account 121,7,hot,nobody,123,invalid,`,

@@ -36,7 +36,7 @@ func (c *cli) printImport(ctx context.Context, api *httpapi.Client, job jobs.Job
 		if err := job.Error.Err(); err != nil {
 			return err
 		}
-		return &crm.Error{Code: crm.CodeTimeout, Op: "import", Message: "interrupted"}
+		return &crm.Error{Code: crm.CodeTimeout, Op: "import", Message: interrupted}
 	}
 	t := importText{SchemaVersion: schemaVersion, Job: job.ID, DryRun: job.DryRun, Counts: n, Seconds: job.Took().Seconds(), Reasons: append([]jobs.Reason{}, job.Reasons...), Failures: append([]jobs.Problem{}, job.First...)}
 	if job.Failed && !job.DryRun {

@@ -32,8 +32,8 @@ the replicas near it, and becomes a voter only when node promote says so.`,
 	cmd.Flags().StringVar(&role, "role", string(auth.RoleReplica), "replica or master, as the token says; relay: a master that serves replicas and never votes")
 	complete(cmd, "role", string(auth.RoleReplica), string(auth.RoleMaster), string(auth.RoleRelay))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !slices.Contains([]auth.Role{auth.RoleReplica, auth.RoleMaster, auth.RoleRelay}, auth.Role(role)) {
-			return usage("--role", "%q is not replica, master or relay", role)
+		if err := joinRole(role); err != nil {
+			return err
 		}
 		text, err := c.joinString(args, from)
 		if err != nil {
@@ -53,6 +53,14 @@ the replicas near it, and becomes a voter only when node promote says so.`,
 		return c.printIdentity(id, s.Dir)
 	}
 	return cmd
+}
+
+// joinRole checks --role.
+func joinRole(role string) error {
+	if !slices.Contains([]auth.Role{auth.RoleReplica, auth.RoleMaster, auth.RoleRelay}, auth.Role(role)) {
+		return usage("--role", "%q is not replica, master or relay", role)
+	}
+	return nil
 }
 
 func (c *cli) joinString(args []string, from string) (string, error) {

@@ -75,7 +75,7 @@ func TestFieldAdd_Sealed(t *testing.T) {
 	ok(t, d, "field", "add", "contact", "passport", "--kind", "sealed", "--indexed")
 	wants(t, ok(t, d, "entity", "show", "contact"), "passport", "sealed")
 	for _, flag := range []string{"--unique", "--search"} {
-		if r := tradepost(t, d, "", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == exitOK || !strings.Contains(r.stderr, "is sealed, so it cannot be unique") {
+		if r := tradepost(t, d, "", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == exitOK || !strings.Contains(r.stderr, "sealed, so it cannot be unique") {
 			t.Errorf("%s: %d %s", flag, r.code, r.stderr)
 		}
 	}

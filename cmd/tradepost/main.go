@@ -10,7 +10,9 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -33,13 +35,37 @@ func mainCode() int {
 	w := &world{
 		stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr,
 		hidden:   func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
-		stdinTTY: terminal(os.Stdin), stderrTTY: terminal(os.Stderr),
+		stdinTTY: terminal(os.Stdin), stdoutTTY: terminal(os.Stdout), stderrTTY: terminal(os.Stderr),
 		lookup: os.LookupEnv, now: func() time.Time { return time.Now().In(zone) },
 		open:     func(name string) (file, error) { return os.Open(name) },
 		create:   func(name string) (file, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
-		readFile: os.ReadFile, remove: os.Remove, exit: os.Exit,
+		readFile: os.ReadFile, remove: os.Remove, mkdirAll: os.MkdirAll, writeFile: os.WriteFile, exit: os.Exit,
+		restartable: restartable, restart: restart,
 	}
 	return run(ctx, w, os.Args[1:])
+}
+
+// restartable tries the command line of this process on the file that has its name now.
+func restartable(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	trial := exec.CommandContext(ctx, os.Args[0], os.Args[1:]...)
+	trial.Args = append(trial.Args, "--dry-run")
+	out, err := trial.CombinedOutput()
+	if said, _, _ := strings.Cut(string(out), "\n"); err != nil {
+		return fmt.Errorf("the program on its disk would not start (%w) %s", err, said)
+	}
+	return nil
+}
+
+// restart looks the file up by the name that it was started with, so that a link that was changed
+// leads to the new release. The process id stays: no supervisor is needed, and none notices.
+func restart() error {
+	file, err := exec.LookPath(os.Args[0])
+	if err != nil {
+		return err
+	}
+	return syscall.Exec(file, os.Args, os.Environ())
 }
 
 // localZone returns the time zone of this computer, by the name that other computers

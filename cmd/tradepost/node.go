@@ -35,7 +35,8 @@ func (c *cli) nodeCommand() *cobra.Command {
 		}
 		return c.print(list(nodes), nodeGrid(nodes).render)
 	}}
-	return grouped(&cobra.Command{Use: "node", Short: "The nodes of the cluster"}, listCmd, c.nodeRemove(), c.nodePromote(), c.nodeThaw(), c.nodeDecommission())
+	return grouped(&cobra.Command{Use: "node", Short: "The nodes of the cluster"}, listCmd, c.nodeStatus(), c.nodeDiscover(), c.nodeSet(), c.nodeDrain(), c.nodeResume(), c.nodeRestart(),
+		c.nodeRemove(), c.nodePromote(), c.nodeDemote(), c.nodeThaw(), c.nodeTop(), c.nodeDecommission())
 }
 
 // nodeGrid says of each node what the one that answers knows.
@@ -63,6 +64,14 @@ func standing(n httpapi.NodeText) string {
 		return "frozen since " + n.FrozenSince.UTC().Format("2006-01-02 15:04 UTC")
 	case n.Thawed != nil:
 		return "thawed, awaits a disk"
+	case n.Restart.Pending():
+		return "restarting"
+	case n.Drain.Pending():
+		return "draining"
+	case n.Drain.Done():
+		return "drained"
+	case n.Drain.Given():
+		return "resumed at the branch"
 	}
 	return n.Status
 }
@@ -155,38 +164,6 @@ Ask a master. A master is removed with tradepost operator raft remove-peer.`,
 				return httpapi.Edited{}, err
 			}
 			return api.Patch(ctx, "node", it.ID, it.Token, httpapi.Fields{"status": "removed"}, w)
-		})
-	}
-	return cmd
-}
-
-func (c *cli) nodePromote() *cobra.Command {
-	var wait waitFlag
-	cmd := &cobra.Command{
-		Use: "promote NODE", Short: "Let a master that joined as a relay vote",
-		Long: `Let a master that joined with --role relay vote, by the number that node list
-shows. It becomes a voter once it has caught up; tradepost operator raft list-peers
-shows when. Ask a master. Give an odd number of masters a vote: two of three or
-three of five must reach each other to decide.`,
-		Args: want("NODE"),
-	}
-	wait.register(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := nodeNumber(args[0])
-		if err != nil {
-			return err
-		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			it, err := activeNode(ctx, api, number)
-			switch {
-			case err != nil:
-				return httpapi.Edited{}, err
-			case it.Text("role") != "master":
-				return httpapi.Edited{}, usage(args[0], "it is a replica; only a master can vote")
-			case it.Text("suffrage") != "nonvoter":
-				return httpapi.Edited{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the master votes already, or will once it has caught up"}
-			}
-			return api.Patch(ctx, "node", it.ID, it.Token, httpapi.Fields{"suffrage": "voter"}, w)
 		})
 	}
 	return cmd

@@ -1,15 +1,29 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) operatorCommand() *cobra.Command {
-	raft := grouped(&cobra.Command{Use: "raft", Short: "The masters' Raft configuration"}, c.raftList(), c.raftRemove(), c.raftTransfer())
-	return grouped(&cobra.Command{Use: "operator", Short: "Operations on the cluster's machinery"}, raft)
+	raft := grouped(&cobra.Command{Use: "raft", Short: "The masters' Raft configuration"}, c.raftList(), c.raftRemove(), c.raftTransfer(), c.raftRecover())
+	return grouped(&cobra.Command{Use: "operator", Short: "Operations on the cluster's machinery"}, raft, c.autopilotCommand(), c.gossipCommand())
+}
+
+// atNode is a command that speaks to the node at --addr.
+func (c *cli) atNode(do func(ctx context.Context, api *httpapi.Client, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		return do(cmd.Context(), api, args)
+	}
 }
 
 func (c *cli) raftList() *cobra.Command {
@@ -21,6 +35,9 @@ func (c *cli) raftList() *cobra.Command {
 		peers, err := api.Peers(cmd.Context())
 		if err != nil {
 			return err
+		}
+		if len(peers) > 0 && peers[0].Stale {
+			c.note("source: local (stale). No master leads, so this is what the one asked knew last. Start a majority of the voters; if they are lost for good, see `tradepost operator raft recover --help`")
 		}
 		g := columns("id", "address", "suffrage", "leader")
 		for _, p := range peers {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 
@@ -18,10 +19,11 @@ type reportText struct {
 func (c *cli) reportCommand() *cobra.Command {
 	var s httpapi.Summary
 	cmd := &cobra.Command{
-		Use: "report ENTITY", Short: "Group, count and add up records", Args: want("ENTITY"), ValidArgsFunction: c.live(entityNames),
+		Use: "report ENTITY", Short: "Group, count and add up records", Args: want("ENTITY"), ValidArgsFunction: c.live(entityNames), Annotations: map[string]string{runsAlone: ""},
 		Long: `Group the records of an entity and count or add them up. A group is a field, or a
 field one link away, with :day, :week, :month, :quarter or :year for dates. A
-measure is count, or sum, avg, min or max of an expression of number fields.
+measure is count, or sum, avg, min or max of an expression of number fields. Of two
+dates end - begin is the days between them, of two times the seconds.
 
 The table is for reading: numbers have their digits grouped, amounts are rounded to
 the minor unit of their currency. -o json and -o yaml have every number exact.
@@ -33,15 +35,7 @@ exchange rate of the day of its order, invoice or other record. See docs/currenc
   tradepost report opportunity --group stage --measure 'count, sum(amount)' --filter 'close_date >= date("2017-01-01")'
   tradepost report invoice --group account.name --measure 'sum(total)' --currency EUR`,
 	}
-	f := cmd.Flags()
-	f.StringVar(&s.Group, "group", "", "fields to group by, such as account.name,order_date:month")
-	f.StringVar(&s.Measure, "measure", "count", "what to compute, such as 'count, sum(amount) as total'")
-	f.StringVar(&s.Filter, "filter", "", "which records")
-	f.StringVar(&s.Sort, "sort", "", "columns to sort by, a minus before those that descend")
-	f.IntVar(&s.Limit, "limit", 0, "rows at most (default: as many as the node allows)")
-	f.StringVar(&s.Currency, "currency", "", "show all amounts in this currency, such as EUR, or own for the organisation's")
-	f.StringVar(&s.RateDate, "rate-date", "", "the date whose exchange rate counts, such as due_date (default: the first date of the record, or of its document)")
-	c.completeFlag(cmd, "group", fieldList)
+	c.reportFlags(cmd, &s)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("limit") && s.Limit < 1 {
 			return usage("--limit", "%d is not 1 or more", s.Limit)
@@ -51,19 +45,38 @@ exchange rate of the day of its order, invoice or other record. See docs/currenc
 			return err
 		}
 		s.Entity, s.Titles = args[0], c.form == formTable
-		r, _, err := api.Report(cmd.Context(), s)
-		if err != nil {
-			return err
-		}
-		if r.Mixed > 0 {
-			c.note("%d records were left out: their amounts are of different currencies", r.Mixed)
-		}
-		for _, u := range r.Unrated {
-			c.note("%d records were left out: %s", u.Records, whyUnrated(u, r.RateDate))
-		}
-		return c.print(reportText{schemaVersion, r}, reportGrid(r).render)
+		return c.showReport(cmd.Context(), api, s)
 	}
+	cmd.AddCommand(c.reportList(), c.reportSave(), c.reportRun(), c.reportRemove())
 	return cmd
+}
+
+// reportFlags are those that say what a report computes.
+func (c *cli) reportFlags(cmd *cobra.Command, s *httpapi.Summary) {
+	f := cmd.Flags()
+	f.StringVar(&s.Group, "group", "", "fields to group by, such as account.name,order_date:month")
+	f.StringVar(&s.Measure, "measure", "count", "what to compute, such as 'count, sum(amount) as total'")
+	f.StringVar(&s.Filter, "filter", "", "which records")
+	f.StringVar(&s.Period, "period", "", "a time around today, such as close_date:this_month, order_date:last_12_months or due_date:past")
+	f.StringVar(&s.Sort, "sort", "", "columns to sort by, a minus before those that descend")
+	f.IntVar(&s.Limit, "limit", 0, "rows at most (default: as many as the node allows)")
+	f.StringVar(&s.Currency, "currency", "", "show all amounts in this currency, such as EUR, or own for the organisation's")
+	f.StringVar(&s.RateDate, "rate-date", "", "the date whose exchange rate counts, such as due_date (default: the first date of the record, or of its document)")
+	c.completeFlag(cmd, "group", fieldList)
+}
+
+func (c *cli) showReport(ctx context.Context, api *httpapi.Client, s httpapi.Summary) error {
+	r, _, err := api.Report(ctx, s)
+	if err != nil {
+		return err
+	}
+	if r.Mixed > 0 {
+		c.note("%d records were left out: their amounts are of different currencies", r.Mixed)
+	}
+	for _, u := range r.Unrated {
+		c.note("%d records were left out: %s", u.Records, whyUnrated(u, r.RateDate))
+	}
+	return c.print(reportText{schemaVersion, r}, reportGrid(r).render)
 }
 
 func whyUnrated(u httpapi.UnratedText, date string) string {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -16,61 +17,78 @@ type restoredText struct {
 	node.Restored
 }
 
-func (c *cli) restoreCommand() *cobra.Command {
-	var sf settingsFlags
-	var from string
-	var abandon, giveUp bool
-	cmd := &cobra.Command{
-		Use: "restore --from FILE", Short: "Begin a cluster anew from a backup, on a master's host",
-		Long: `Put a backup in place of what the master in --dir had, when the masters' data is
-lost. The master and all other masters must be stopped: while one answers nothing is
-done, nor where this one has newer records than the backup. It keeps its identity, and is the only master when it is run next; the
-others join anew, in new directories. What was in the directory is moved aside, not
-deleted. Give the flags that the master was run with, such as --sync, here and to
-serve: a directory does not keep them. A restore that was interrupted has changed
-nothing, or is finished by the same command, or by serve.
+const restoreHelp = `All masters must be stopped: while one answers nothing is done, nor where this one
+has newer records than the snapshot. It keeps its identity, and is the only master
+when it is run next; the others join anew, in new directories. What was in the
+directory is moved aside, not deleted. Give the flags that the master was run with,
+such as --sync, here and to serve: a directory does not keep them. A restore that was
+interrupted is finished by the same command.
 
-Everything decided after the backup was taken is gone from the masters. Branches
+Everything decided after the snapshot was taken is gone from the masters. Branches
 find that out by themselves: they keep serving, fetch what differs, and send again
-every edit of theirs that the backup lacks. What head office edited after the backup
-is lost; each branch logs what it held of that. docs/restore.md has the drill.`,
-		Example: `  tradepost backup verify /backup/tradepost-2026-11-21.db
-  tradepost restore --from /backup/tradepost-2026-11-21.db --dir /var/lib/tradepost
+every edit of theirs that it lacks. What head office edited since is lost; each
+branch logs what it held of that. docs/restore.md has the steps.`
+
+// restoreFlags are those of both ways to restore.
+type restoreFlags struct {
+	settingsFlags
+	abandon, giveUp bool
+}
+
+func (rf *restoreFlags) register(cmd *cobra.Command) {
+	rf.settingsFlags.register(cmd)
+	cmd.Flags().BoolVar(&rf.abandon, abandonFlag, false, abandonHelp)
+	cmd.Flags().BoolVar(&rf.giveUp, giveUpFlag, false, giveUpHelp)
+}
+
+func (c *cli) snapshotRestore() *cobra.Command {
+	var rf restoreFlags
+	cmd := &cobra.Command{
+		Use: "restore FILE", Short: "Begin a cluster anew from a snapshot, on a master's host", Args: want("FILE"),
+		Long: "Put a snapshot in place of what the master in --dir had.\n\n" + restoreHelp,
+		Example: `  tradepost snapshot restore before-upgrade.db --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
-		Args: want(),
 	}
-	sf.register(cmd)
-	cmd.Flags().StringVar(&from, "from", "", "backup to restore")
-	cmd.Flags().BoolVar(&abandon, abandonFlag, false, abandonHelp)
-	cmd.Flags().BoolVar(&giveUp, giveUpFlag, false, giveUpHelp)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if from == "" {
-			return usage("--from", "name the backup, such as --from /backup/tradepost.db")
-		}
-		s, err := c.settings(&sf, cmd.Flags())
+	rf.register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		s, err := c.settings(&rf.settingsFlags, cmd.Flags())
 		if err != nil {
 			return err
 		}
-		if !abandon {
-			if err := node.Alone(cmd.Context(), s, from, node.Env{Now: c.now}); err != nil {
-				return err
-			}
-		}
-		if !giveUp {
-			if err := node.NoNewer(s, from); err != nil {
-				return err
-			}
-		}
-		if err := c.confirm("make the master in " + s.Dir + " the only one, with what the backup holds"); err != nil {
-			return err
-		}
-		done, err := node.Restore(cmd.Context(), s, from, node.Env{Now: c.now})
-		if err != nil {
-			return err
-		}
-		return c.printRestored(s.Dir, done, sf.next(s.Dir, cmd.Flags()))
+		return c.restoreInPlace(cmd, &rf, s, args[0])
 	}
 	return cmd
+}
+
+func (c *cli) restoreInPlace(cmd *cobra.Command, rf *restoreFlags, s node.Settings, snapshot string) error {
+	if err := c.mayRestore(cmd.Context(), rf, s, snapshot, s.Dir); err != nil {
+		return err
+	}
+	return c.restoreSnapshot(cmd, rf, s, snapshot)
+}
+
+// mayRestore asks the other masters, the data in s.Dir and the user whether anything speaks against
+// restoring that master into a directory.
+func (c *cli) mayRestore(ctx context.Context, rf *restoreFlags, s node.Settings, snapshot, into string) error {
+	if !rf.abandon {
+		if err := node.Alone(ctx, s, snapshot, node.Env{Now: c.now}); err != nil {
+			return err
+		}
+	}
+	if !rf.giveUp {
+		if err := node.NoNewer(s, snapshot); err != nil {
+			return err
+		}
+	}
+	return c.confirm("make the master in " + into + " the only one, with what the snapshot holds")
+}
+
+func (c *cli) restoreSnapshot(cmd *cobra.Command, rf *restoreFlags, s node.Settings, snapshot string) error {
+	done, err := node.Restore(cmd.Context(), s, snapshot, node.Env{Now: c.now})
+	if err != nil {
+		return err
+	}
+	return c.printRestored(s.Dir, done, rf.next(s.Dir, cmd.Flags()))
 }
 
 // abandonFlag has a master begin anew although others live.
@@ -88,15 +106,15 @@ const (
 // gone is the flag without which nothing is promoted.
 const gone = "yes-the-voters-are-gone"
 
-func (c *cli) promoteCommand() *cobra.Command {
+func (c *cli) raftRecover() *cobra.Command {
 	var sf settingsFlags
 	var sure, abandon bool
 	cmd := &cobra.Command{
-		Use: "promote --" + gone, Short: "Make a master the only one, when those that vote are lost for good",
+		Use: "recover --" + gone, Short: "Make a master the only one, when those that vote are lost for good",
 		Long: `Make the master in --dir the only one of its cluster, with the data that it has:
-when a region is lost with the masters that vote, and one that only follows is left.
+when a majority of the voters is lost, and a voter or a relay is left. This is offline.
 The master must be stopped. It keeps its identity; give the flags that it was run
-with here and to serve. A promotion that was interrupted has changed nothing, or is
+with here and to serve. A recovery that was interrupted has changed nothing, or is
 finished by the same command, or by serve.
 
 Do this only if the masters that vote are gone for good. Nothing is done while a
@@ -106,7 +124,7 @@ one that it reaches first, changes over to this one when it meets it, and never 
 back. It sends all its edits again that this one lacks, but what is edited at the
 old masters meanwhile is lost. If a majority of them can be brought back, do that
 instead. See docs/restore.md.`,
-		Example: `  tradepost promote --yes-the-voters-are-gone --dir /var/lib/tradepost
+		Example: `  tradepost operator raft recover --yes-the-voters-are-gone --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
 		Args: want(),
 	}

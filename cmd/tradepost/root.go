@@ -26,6 +26,8 @@ type cli struct {
 	noInput   bool
 	yes       bool
 	asked     string // base URL of the node that was asked; "" while none was
+
+	otherTokens map[string]string // of the token file, by the URL of their node
 }
 
 const defaultAddr = "http://127.0.0.1:8400"
@@ -61,11 +63,12 @@ Exit codes: 0 ok, 1 failed, 2 attention (only with --detailed-exitcode), 64 usag
 
 func (c *cli) commands() []*cobra.Command {
 	return []*cobra.Command{
-		c.devCommand(), c.initCommand(), c.tokenCommand(), c.joinCommand(), c.serveCommand(), c.statusCommand(), c.nodeCommand(), c.siteCommand(), c.territoryCommand(), c.ruleCommand(), c.roleCommand(), c.userCommand(), c.connectorCommand(), c.sessionCommand(),
-		c.entityCommand(), c.fieldCommand(),
-		c.recordCommand(), c.importCommand(), c.jobCommand(), c.exportCommand(), c.reportCommand(), c.searchCommand(), c.agendaCommand(), c.leadCommand(), c.customerCommand(), c.quoteCommand(), c.orderCommand(), c.invoiceCommand(), c.allowanceCommand(), c.duplicateCommand(), c.personCommand(),
+		c.devCommand(), c.initCommand(), c.tokenCommand(), c.joinCommand(), c.serveCommand(), c.preflightCommand(), c.doctorCommand(), c.statusCommand(), c.nodeCommand(), c.siteCommand(), c.territoryCommand(), c.ruleCommand(), c.roleCommand(), c.userCommand(), c.connectorCommand(), c.sessionCommand(),
+		c.topCommand(), c.entityCommand(), c.fieldCommand(), c.certCommand(), c.upgradeCommand(), c.configCommand(), c.debugCommand(),
+		c.recordCommand(), c.fileCommand(), c.importCommand(), c.jobCommand(), c.exportCommand(), c.reportCommand(), c.searchCommand(), c.agendaCommand(), c.leadCommand(), c.customerCommand(), c.quoteCommand(), c.orderCommand(), c.invoiceCommand(), c.allowanceCommand(), c.duplicateCommand(), c.personCommand(),
+		c.placementPlan("plan FILE"), c.applyCommand(),
 		c.massCommand(), c.undoCommand(), c.emergencyCommand(), c.insiderCommand(), c.viewCommand(), c.favouriteCommand(), c.tagCommand(), c.conflictCommand(), c.outboxCommand(),
-		c.checkCommand(), c.auditCommand(), c.keyCommand(), c.vaultCommand(), c.backupCommand(), c.restoreCommand(), c.promoteCommand(), c.operatorCommand(), c.wanCommand(), c.versionCommand(),
+		c.metricsCommand(), c.checkCommand(), c.auditCommand(), c.keyCommand(), c.vaultCommand(), c.backupCommand(), c.snapshotCommand(), c.operatorCommand(), c.placementCommand(), c.wanCommand(), c.versionCommand(),
 	}
 }
 
@@ -115,7 +118,7 @@ func (c *cli) client() (*httpapi.Client, error) {
 		addr = "http://" + addr
 	}
 	c.asked = addr
-	return &httpapi.Client{BaseURL: addr, Token: token, HTTP: &http.Client{Timeout: c.timeout}}, nil
+	return &httpapi.Client{BaseURL: addr, Token: token, HTTP: &http.Client{Timeout: c.timeout}, Failover: c.failover(addr, token)}, nil
 }
 
 // token reads the bearer token. Where no file is named and none lies in the
@@ -126,7 +129,8 @@ func (c *cli) token() (string, error) {
 		if err != nil {
 			return "", usage("--token-file", "%s: %s", c.tokenFile, reason(err))
 		}
-		token := strings.TrimSpace(string(b))
+		var token string
+		token, c.otherTokens = splitTokens(string(b))
 		if token == "" || len(token) > maxToken || strings.ContainsFunc(token, notOfToken) {
 			return "", usage("--token-file", "%s holds no token: one line such as admin.token in a node's directory", c.tokenFile)
 		}
@@ -148,6 +152,9 @@ const maxToken = 512
 
 // notOfToken reports what a request's header cannot carry as part of a token.
 func notOfToken(r rune) bool { return r <= ' ' || r > '~' }
+
+// runsAlone marks a command that does something itself and has others below.
+const runsAlone = "runs-alone"
 
 // grouped makes a command that only holds others: alone it shows its help.
 func grouped(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {

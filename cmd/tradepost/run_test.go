@@ -27,7 +27,7 @@ func runIn(tb testing.TB, d *desk, edit func(*world), stdin string, args ...stri
 		lookup:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 		open:     func(name string) (file, error) { return os.Open(name) },
 		create:   func(name string) (file, error) { return os.Create(name) },
-		readFile: os.ReadFile, remove: os.Remove, exit: func(int) { tb.Error("the command ended the process") },
+		readFile: os.ReadFile, remove: os.Remove, mkdirAll: os.MkdirAll, writeFile: os.WriteFile, exit: func(int) { tb.Error("the command ended the process") },
 	}
 	if edit != nil {
 		edit(w)

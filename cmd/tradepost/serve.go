@@ -10,6 +10,7 @@ import (
 
 func (c *cli) serveCommand() *cobra.Command {
 	var sf settingsFlags
+	var ff firstStartFlags
 	cmd := &cobra.Command{
 		Use: "serve", Short: "Run the node of a directory until it is told to stop",
 		Long: `Run the node that lives in --dir until SIGTERM or SIGINT. A flag beats a
@@ -19,12 +20,21 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 		Args:    want(),
 	}
 	sf.register(cmd)
+	ff.register(cmd)
+	dry := cmd.Flags().Bool("dry-run", false, "only read the flags and settings; a node does so before it restarts")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := c.settings(&sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
+		if *dry {
+			return s.CheckFiles()
+		}
 		env := c.nodeEnv(s)
+		if err := c.firstStart(cmd.Context(), ff, s, env); err != nil {
+			return err
+		}
+		env.Restartable = c.restartable
 		if err := node.Seed(cmd.Context(), s, env); err != nil {
 			return err
 		}
@@ -35,7 +45,7 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 		if err != nil {
 			return err
 		}
-		return errors.Join(n.Run(cmd.Context()), n.Close())
+		return c.afterNode(cmd.Context(), s.Dir, errors.Join(c.supervised(cmd.Context(), n), n.Close()))
 	}
 	return cmd
 }

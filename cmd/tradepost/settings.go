@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"strings"
@@ -79,14 +80,16 @@ func (sf *settingsFlags) registerPlace(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&sf.given.Dir, "dir", node.DefaultSettings().Dir, "directory of the node's data")
 }
 
+// configFile returns the file of settings, "" if there is none.
+func (c *cli) configFile(sf *settingsFlags) string {
+	path, _ := c.lookup("TRADEPOST_CONFIG")
+	return cmp.Or(sf.config, path)
+}
+
 // settings lays file, environment and flags over the defaults.
 func (c *cli) settings(sf *settingsFlags, flags *pflag.FlagSet) (node.Settings, error) {
 	s := node.DefaultSettings()
-	path := sf.config
-	if path == "" {
-		path, _ = c.lookup("TRADEPOST_CONFIG")
-	}
-	if path != "" {
+	if path := c.configFile(sf); path != "" {
 		if err := s.LoadFile(path); err != nil {
 			return s, err
 		}

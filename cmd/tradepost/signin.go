@@ -71,21 +71,34 @@ terminal, or from standard input if that is a file or a pipe.`,
 }
 
 func (c *cli) userInvite() *cobra.Command {
-	var afresh bool
+	var afresh, mail bool
 	cmd := c.ofUser(&cobra.Command{
 		Use: "invite EMAIL", Short: "Print a link with which a user can set a password once, within 3 days",
 		Long: `Print a link with which a user can set a password once, within 3 days, at any node.
-It is a secret: give it to nobody else. The link before it is void.`,
-		Example: "  tradepost user invite ana@example.com\n  tradepost user invite ana@example.com --afresh",
+It is a secret: give it to nobody else. The link before it is void. With --mail the
+node sends it to the user instead, if its settings name a mail server.`,
+		Example: "  tradepost user invite ana@example.com --mail\n  tradepost user invite ana@example.com --afresh",
 	}, func(cmd *cobra.Command, api *httpapi.Client, user httpapi.Item) error {
-		in, err := api.Invite(cmd.Context(), user.ID, afresh)
+		in, err := api.Invite(cmd.Context(), user.ID, afresh, mail)
 		if err != nil {
 			return err
 		}
-		return c.print(one(in), func(w io.Writer) { fmt.Fprintln(w, strings.TrimRight(api.BaseURL, "/")+in.Path) })
+		return c.print(one(in), invited(api, in))
 	})
+	cmd.Flags().BoolVar(&mail, "mail", false, "send the link to the user's e-mail address")
 	cmd.Flags().BoolVar(&afresh, "afresh", false, "the user has lost his telephone or passkeys: remove them, and his password, and sign him out everywhere")
 	return cmd
+}
+
+// invited writes the link for who is to pass it on, or whom it was sent to.
+func invited(api *httpapi.Client, in httpapi.Invitation) func(io.Writer) {
+	return func(w io.Writer) {
+		if in.SentTo != "" {
+			fmt.Fprintln(w, "sent to", in.SentTo)
+			return
+		}
+		fmt.Fprintln(w, strings.TrimRight(api.BaseURL, "/")+in.Path)
+	}
 }
 
 func (c *cli) userSignOut() *cobra.Command {

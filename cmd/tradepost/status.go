@@ -87,7 +87,7 @@ const oldBackup = 36 * time.Hour
 
 func backupState(s *node.MasterStatus, now time.Time) string {
 	if s.BackupAt.IsZero() {
-		return "none: make one with tradepost backup"
+		return "none: make one with tradepost backup run"
 	}
 	age := now.Sub(s.BackupAt)
 	text := fmt.Sprintf("rev %d, taken %s ago", s.Backup, ago(age.Seconds()))

@@ -127,15 +127,22 @@ func readFile(tb testing.TB, name string) []byte {
 // does so as JSON with a schema_version, and as YAML.
 func TestEveryListHasJSON(t *testing.T) {
 	d, account, conflict := newBusyDesk(t)
+	plan := filepath.Join(t.TempDir(), "plan.json")
+	ok(t, d, "placement", "plan", "../../planfile/testdata/fleet.yaml", "--save", plan)
 	args := map[string][]string{
+		"backup list": {"--from", t.TempDir()},
 		"record list": {"account"}, "duplicate list": {"account"}, "tag list": {"account"}, "record get": {"account", account}, "customer show": {account}, "conflict show": {conflict},
 		"report": {"account", "--group", "name"}, "job show": {"1"}, "search": {"acme"}, "rule show": {"named"}, "role show": {"interns"}, "connector show": {"erp"}, "entity show": {"account"},
+		"placement show": {plan}, "node status": {"1"}, "file list": {"account", account},
 	}
 	shows := []string{"list", "show", "get", "status", "check", "version", "report", "search", "list-peers"}
 	count := 0
 	walk(tree(), func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "tradepost ")
-		if cmd.HasSubCommands() || !slices.Contains(shows, cmd.Name()) {
+		if cmd.HasSubCommands() || !slices.Contains(shows, cmd.Name()) || path == "file get" { // that writes what is in the file
+			return
+		}
+		if slices.Contains(ofRealMasters, path) {
 			return
 		}
 		count++

@@ -10,9 +10,10 @@ import (
 )
 
 func (c *cli) wanCommand() *cobra.Command {
-	return grouped(&cobra.Command{Use: "wan", Short: "The simulated WAN of a cluster started by tradepost dev"},
-		c.wanChange("cut SITE", "Cut a site off", want("SITE"), "cut", (*httpapi.Client).CutWan),
-		c.wanChange("heal [SITE]", "Mend the lines of a site, or all", want("[SITE]"), "healed", (*httpapi.Client).HealWan),
+	return grouped(&cobra.Command{Use: "wan", Short: "Measure the lines between sites; cut and heal those of tradepost dev"},
+		c.wanProbe(), c.wanMatrix(), c.wanLinks(), c.wanHistory(), c.wanDemand(), c.wanImport(), c.wanExport(),
+		c.wanChange("cut SITE", "Cut a site off the simulated WAN", want("SITE"), "cut", (*httpapi.Client).CutWan),
+		c.wanChange("heal [SITE]", "Mend the simulated lines of a site, or all", want("[SITE]"), "healed", (*httpapi.Client).HealWan),
 		c.wanShow())
 }
 
@@ -34,7 +35,7 @@ func (c *cli) wanChange(use, short string, args cobra.PositionalArgs, word strin
 }
 
 func (c *cli) wanShow() *cobra.Command {
-	return &cobra.Command{Use: "show", Short: "Show the lines between the sites", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
+	return &cobra.Command{Use: "show", Short: "Show the simulated lines between the sites", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
 		api, err := c.client()
 		if err != nil {
 			return err

@@ -3,20 +3,31 @@
 const at = (id) => document.getElementById(id);
 const say = (text, id = "message") => { at(id).textContent = text; };
 
+// t returns a text in the language of the page, with what its places, as {time}, stand for.
+const language = document.documentElement.lang, texts = JSON.parse(document.body.dataset.texts);
+const t = (text, places) => (texts[text] || text).replace(/\{(\w+)\}/g, (_, name) => places[name]);
+
+// The node speaks English; who does not is first told what its commonest refusals mean.
+const gists = language === "en" ? {} : {
+  unauthorized: t("This does not let you in. Look at what you have entered, or ask an administrator."),
+  too_many_attempts: t("There were too many wrong tries. Wait a moment."),
+  invalid: t("This cannot be used. Enter something else."),
+};
+
 // ask calls the API and returns the answer; an error has the code and the sentence for people.
 async function ask(method, path, body) {
   const answer = await fetch("/api/v1/" + path, {
     method, headers: body ? { "Content-Type": "application/json" } : {}, body: body && JSON.stringify(body),
-  }).catch(() => { throw { message: "This node does not answer. Look at your network and try again." }; });
+  }).catch(() => { throw { message: t("This node does not answer. Look at your network and try again.") }; });
   const data = answer.status === 204 ? null : await answer.json();
   if (answer.ok) return data;
   const text = data.detail || data.title;
-  throw { code: data.code, message: text[0].toUpperCase() + text.slice(1) + "." };
+  throw { code: data.code, message: gists[data.code] ? `${gists[data.code]} (${text})` : text[0].toUpperCase() + text.slice(1) + "." };
 }
 
 // passkey asks one of the user's passkeys who he is.
 async function passkey() {
-  if (!window.PublicKeyCredential?.parseRequestOptionsFromJSON) throw { message: "This browser knows no passkeys. Update it, or use your password." };
+  if (!window.PublicKeyCredential?.parseRequestOptionsFromJSON) throw { message: t("This browser knows no passkeys. Update it, or use your password.") };
   const asked = await ask("POST", "session/passkey");
   const answer = await navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(asked.publicKey) });
   return { passkey: answer.toJSON() };
@@ -29,7 +40,7 @@ const told = (what, id) => async (event) => {
   try {
     await what(event);
   } catch (e) {
-    say(e.name === "NotAllowedError" ? "No passkey was used." : e.message || String(e), id);
+    say(e.name === "NotAllowedError" ? t("No passkey was used.") : e.message || String(e), id);
   }
 };
 
@@ -42,15 +53,15 @@ async function enter(proof) {
 function signin() {
   const form = at("signin");
   const invitation = new URLSearchParams(location.hash.slice(1)).get("invitation");
-  if (!isSecureContext) say("This page needs an address that begins with https.");
+  if (!isSecureContext) say(t("This page needs an address that begins with https."));
   if (invitation) {
-    document.querySelector("h1").textContent = "Choose your password";
+    document.querySelector("h1").textContent = t("Choose your password");
     say("");
-    at("password-label").textContent = "New password, at least 12 characters";
+    at("password-label").textContent = t("New password, at least 12 characters");
     form.password.autocomplete = "new-password";
     at("email-row").remove();
     at("others").hidden = true;
-    form.querySelector("button").textContent = "Set the password";
+    form.querySelector("button").textContent = t("Set the password");
     form.password.focus();
   }
   form.addEventListener("submit", told(async () => {
@@ -81,7 +92,7 @@ async function proved(what) {
     dialog.returnValue = "";
     dialog.showModal();
     await new Promise((closed) => dialog.addEventListener("close", closed, { once: true }));
-    if (!dialog.returnValue) throw { message: "Nothing was changed." };
+    if (!dialog.returnValue) throw { message: t("Nothing was changed.") };
     try {
       const proof = dialog.returnValue === "passkey" ? await passkey() : { email: who, password: form.password.value };
       if (form.code.value) proof.code = form.code.value;
@@ -94,7 +105,7 @@ async function proved(what) {
   }
 }
 
-const kinds = { password: "Password", totp: "Code of a telephone", recovery: "Recovery codes", passkey: "Passkey", identity: "Identity of a provider", invitation: "Invitation" };
+const kinds = { password: t("Password"), totp: t("Code of a telephone"), recovery: t("Recovery codes"), passkey: t("Passkey"), identity: t("Identity of a provider"), invitation: t("Invitation") };
 
 // line shows one thing of a list, with a button that ends it.
 function line(title, detail, label, end) {
@@ -113,8 +124,8 @@ function line(title, detail, label, end) {
   return li;
 }
 
-const day = (text) => new Date(text).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
-const browser = (agent) => (agent.match(/Edg|Firefox|Chrome|Safari/) || ["A browser"])[0].replace("Edg", "Edge");
+const day = (text) => new Date(text).toLocaleString(language, { dateStyle: "medium", timeStyle: "short" });
+const browser = (agent) => (agent.match(/Edg|Firefox|Chrome|Safari/) || [t("A browser")])[0].replace("Edg", "Edge");
 
 async function show() {
   const me = await ask("GET", "session");
@@ -122,15 +133,16 @@ async function show() {
   at("password").email.value = me.actor;
   const own = (await ask("GET", "credentials")).items, codes = own.filter((c) => c.kind === "recovery").length;
   at("credentials").replaceChildren(...own.filter((c) => c.kind !== "recovery").map((c) =>
-    line(c.name || kinds[c.kind], (c.name ? kinds[c.kind] + ", " : "") + "since " + day(c.made) + (c.kind === "totp" ? `; ${codes} recovery codes are left` : ""),
-      "Remove", c.kind !== "password" && (() => proved(() => ask("DELETE", "credentials/" + c.id))))));
+    line(c.name || kinds[c.kind], (c.name ? kinds[c.kind] + ", " : "") + t("since {time}", { time: day(c.made) }) + (c.kind === "totp" ? "; " + t("recovery codes left: {codes}", { codes }) : ""),
+      t("Remove"), c.kind !== "password" && (() => proved(() => ask("DELETE", "credentials/" + c.id))))));
+  at("app").hidden = Boolean(me.owes);
   at("owes").hidden = !me.owes;
   at("owes-add").hidden = me.owes !== "set_up";
   at("owes-confirm").hidden = me.owes !== "confirm";
   if (me.owes) return;
   const sessions = (await ask("GET", "sessions?actor=" + encodeURIComponent(me.actor))).items;
   at("sessions").replaceChildren(...sessions.map((s) =>
-    line(browser(s.agent) + " at " + s.address, (s.current ? "This browser, since " : "Last seen ") + day(s.current ? s.made : s.seen), "Sign out", !s.current && (() => ask("DELETE", "sessions/" + s.id)))));
+    line(browser(s.agent) + ", " + s.address, s.current ? t("This browser, since {time}", { time: day(s.made) }) : t("Last seen {time}", { time: day(s.seen) }), t("Sign out"), !s.current && (() => ask("DELETE", "sessions/" + s.id)))));
 }
 
 function account() {

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/planfile"
+	"github.com/tradepost-crm/tradepost/rollout"
+)
+
+// rolloutFlags are those of the commands that begin a rollout.
+type rolloutFlags struct {
+	rollout.Options
+	detach  bool
+	bundles string
+}
+
+func (r *rolloutFlags) register(f *pflag.FlagSet) {
+	f.DurationVar(&r.Hold, "hold", httpapi.DefaultHold, "how long the nodes are watched with 10, 50 and 100 % of the clients")
+	f.BoolVar(&r.DryRun, "dry-run", false, "check everything and show the steps, but begin nothing")
+	f.BoolVar(&r.detach, "detach", false, "return at once; the masters go on")
+	f.StringVar(&r.bundles, "bundles", ".", "directory for the bundles of new sites")
+}
+
+func (c *cli) applyCommand() *cobra.Command {
+	var flags rolloutFlags
+	cmd := &cobra.Command{
+		Use: "apply [PLAN]", Short: "Carry out a plan on the running cluster",
+		Long: `Have the masters carry out a plan: add nodes, warm them, verify their digests, shift
+10, 50 and 100 % of the clients, drain what goes, and remove it. For each new site a
+bundle is written, with its join string, its settings and what starts the node.
+
+A plan that was edited, or that the cluster has moved away from, is refused. A dead
+master, a full disk or a cut site pauses the rollout until that is over. It goes on
+without this terminal, and under another leader. Without PLAN, or with the same one,
+the command follows the rollout that is under way. Ask a master.`,
+		Example: `  tradepost plan fleet.yaml --save plan.json
+  tradepost apply plan.json
+  tradepost placement verify`,
+		Args: want("[PLAN]"),
+	}
+	flags.register(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.client()
+		switch {
+		case err != nil:
+			return err
+		case len(args) == 1:
+			return c.apply(cmd.Context(), api, args[0], flags)
+		case flags.DryRun:
+			return usage("PLAN", "--dry-run needs one")
+		}
+		return c.followRollout(cmd.Context(), api, flags)
+	}
+	return cmd
+}
+
+func (c *cli) apply(ctx context.Context, api *httpapi.Client, name string, flags rolloutFlags) error {
+	plan, err := c.readPlan(name)
+	if err != nil {
+		return err
+	}
+	if err := rollout.Intact(plan); err != nil {
+		return err
+	}
+	now, err := api.ApplyPlan(ctx, plan, rollout.Options{Hold: flags.Hold, DryRun: true})
+	if err != nil {
+		return err
+	}
+	if now.Digest == plan.Digest && !flags.DryRun {
+		return c.followRollout(ctx, api, flags)
+	}
+	return c.beginRollout(ctx, api, plan, flags, func() error {
+		_, err := api.ApplyPlan(ctx, plan, flags.Options)
+		return err
+	})
+}
+
+// beginRollout shows a plan that the masters would take, asks, has it begun, and follows it.
+func (c *cli) beginRollout(ctx context.Context, api *httpapi.Client, plan *planfile.Plan, flags rolloutFlags, begin func() error) error {
+	if flags.DryRun {
+		c.note("No step breaks quorum, survival or residency. Nothing was begun.")
+		return c.print(list(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
+	}
+	for _, note := range plan.Move.Notes {
+		c.note("%s", note)
+	}
+	if plan.Changes && !c.yes {
+		showSteps(c.stderr, plan.Steps)
+		if err := c.confirm("change the fleet by these steps"); err != nil {
+			return err
+		}
+	}
+	if err := begin(); err != nil {
+		return err
+	}
+	return c.followRollout(ctx, api, flags)
+}
+
+func (c *cli) placementRollback() *cobra.Command {
+	var flags rolloutFlags
+	cmd := &cobra.Command{
+		Use: "rollback", Short: "Go back to where the last rollout began",
+		Long: `End the last rollout where it is, finished or not, and go back to the fleet before it,
+by the same safe steps. A node that was removed has to join anew, and gets a bundle.`,
+		Args: want(),
+	}
+	flags.register(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		plan, err := api.RollBack(cmd.Context(), rollout.Options{Hold: flags.Hold, DryRun: true})
+		if err != nil {
+			return err
+		}
+		return c.beginRollout(cmd.Context(), api, plan, flags, func() error {
+			_, err := api.RollBack(cmd.Context(), flags.Options)
+			return err
+		})
+	}
+	return cmd
+}
+
+func (c *cli) placementAbort() *cobra.Command {
+	return &cobra.Command{
+		Use: "abort", Short: "End a rollout where it is, so that another plan can be applied",
+		Long: `End the rollout that is under way. The fleet stays as the last step has left it, which
+is safe; the next plan begins there, and rollback still leads back.`,
+		Args: want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.client()
+			if err != nil {
+				return err
+			}
+			if err := c.confirm("end the rollout where it is"); err != nil {
+				return err
+			}
+			if err := api.AbortRollout(cmd.Context()); err != nil {
+				return err
+			}
+			p, err := api.Placement(cmd.Context(), crm.Demand{})
+			if err != nil {
+				return err
+			}
+			return c.printProgress(p.Progress)
+		},
+	}
+}
+
+func (c *cli) printProgress(p rollout.Progress) error {
+	return c.print(one(p), func(w io.Writer) { showProgress(w, p) })
+}
+
+func showProgress(w io.Writer, p rollout.Progress) {
+	fmt.Fprintf(w, "Rollout %d is %s: %d of %d steps.\n", p.Serial, p.State, p.Done, p.Steps)
+}
+
+// adoptFleet has the wish begin at the running cluster, as --fleet says.
+func (c *cli) adoptFleet(ctx context.Context, wish *planfile.Wish, name, source string) error {
+	if !slices.Contains([]string{"auto", "cluster", "file"}, source) {
+		return usage("--fleet", "%q is not auto, cluster or file", source)
+	}
+	if source == "file" || source == "auto" && len(wish.Now().Sites) > 0 {
+		return nil
+	}
+	api, err := c.client()
+	if err != nil || source == "auto" && api.Token == "" {
+		return err
+	}
+	fleet, err := api.FleetToPlan(ctx)
+	if err != nil {
+		c.note("What stands now was asked of the cluster; --fleet file plans without it.")
+		return err
+	}
+	if err := wish.Adopt(fleet); err != nil {
+		return usage(name, "%v", err)
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/checkup"
+	"github.com/tradepost-crm/tradepost/httpapi"
+)
+
+func (c *cli) certCommand() *cobra.Command {
+	return grouped(&cobra.Command{Use: "cert", Short: "The certificates of the cluster"}, c.certList(), c.certRotate())
+}
+
+func (c *cli) certList() *cobra.Command {
+	var detailed bool
+	cmd := &cobra.Command{
+		Use: "list", Short: "List when the certificates of the CA and of all nodes end",
+		Long: `List the certificate of the cluster's CA, those of the node that is asked, and those
+of all other nodes as they have told last.`,
+		Args: want(),
+	}
+	detailedFlag(cmd, &detailed, "one ends within 14 days")
+	cmd.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+		certs, err := api.Certificates(ctx)
+		if err != nil {
+			return err
+		}
+		nodes, err := api.Nodes(ctx)
+		if err != nil {
+			return err
+		}
+		for _, n := range nodes {
+			if !n.Self && n.Status != "removed" {
+				certs = append(certs, httpapi.Certificate{Kind: "node", Node: n.Node, Site: n.Site, Ends: cmp.Or(n.Vitals, &httpapi.Vitals{}).CertificateEnds})
+			}
+		}
+		slices.SortStableFunc(certs, func(a, b httpapi.Certificate) int { return cmp.Compare(a.Node, b.Node) })
+		ending := slices.ContainsFunc(certs, func(x httpapi.Certificate) bool {
+			return !x.Ends.IsZero() && x.Ends.Sub(c.now()) < checkup.CertificateWarning
+		})
+		if ending {
+			c.note("a certificate ends soon or has ended: `tradepost doctor` at its node says what to do")
+		}
+		return cmp.Or(c.printCertificates(certs), attention(detailed && ending))
+	})
+	return cmd
+}
+
+func (c *cli) printCertificates(certs []httpapi.Certificate) error {
+	g := columns("kind", "node", "site", "ends", "left", "serial")
+	for _, x := range certs {
+		number, left := "", ago(x.Ends.Sub(c.now()).Seconds())
+		if x.Node != 0 {
+			number = fmt.Sprint(x.Node)
+		}
+		if x.Ends.IsZero() {
+			left = "not told"
+		} else if x.Ends.Before(c.now()) {
+			left = "ended"
+		}
+		g.add(x.Kind, number, x.Site, timeCell(x.Ends), left, x.Serial)
+	}
+	return c.print(list(certs), g.render)
+}
+
+func (c *cli) certRotate() *cobra.Command {
+	return &cobra.Command{
+		Use: "rotate", Short: "Get the node a new certificate now, without a restart",
+		Long: `Get the node at --addr a new certificate for a year. It does so by itself when a third
+of the time is left; a replica has to reach a master for it. The node keeps its key, by
+which its audit log is signed. If the key was stolen, remove the node and join a new
+one: only that has the old certificate refused.`,
+		Args: want(),
+		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+			if err := api.RotateCertificate(ctx); err != nil {
+				return err
+			}
+			certs, err := api.Certificates(ctx)
+			if err != nil {
+				return err
+			}
+			return c.printCertificates(slices.DeleteFunc(certs, func(x httpapi.Certificate) bool { return x.Kind != "node" }))
+		}),
+	}
+}

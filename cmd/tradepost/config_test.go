@@ -1,0 +1,81 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestConfig_Origins(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "tradepost.yaml")
+	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
+	var shown listing[settingText]
+	must(t, json.Unmarshal([]byte(ok(t, nil, "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &shown))
+	got := map[string]settingText{}
+	for _, x := range shown.Items {
+		got[x.Key] = x
+	}
+	for _, want := range []settingText{{"dir", "nowhere", "$TRADEPOST_DIR"}, {"city", "Faro", "--city"}, {"scrub.every", "24h0m0s", file + ":4"}, {"scrub.mb_per_second", 4.0, "default"}} {
+		if got[want.Key] != want {
+			t.Errorf("got %+v, want %+v", got[want.Key], want)
+		}
+	}
+	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "a: &a {b: *a}": "no setting a", "[": "line 1"} {
+		must(t, os.WriteFile(file, []byte(text), 0o600))
+		if r := tradepost(t, nil, "", "config", "validate", file); r.code != exitUsage || !strings.Contains(r.stderr, says) {
+			t.Errorf("%q: %+v", text, r)
+		}
+	}
+}
+
+// A file of all the defaults and choices that the schema names is valid, and the defaults change nothing.
+func TestConfig_SchemaIsTrue(t *testing.T) {
+	type schema struct {
+		Default    any
+		Enum       []string
+		Properties map[string]schema
+	}
+	var root schema
+	must(t, json.Unmarshal([]byte(ok(t, nil, "config", "schema")), &root))
+	var defaults func(schema) any
+	defaults = func(s schema) any {
+		if s.Properties == nil {
+			return s.Default
+		}
+		out := map[string]any{}
+		for key, p := range s.Properties {
+			out[key] = defaults(p)
+		}
+		return out
+	}
+	file := filepath.Join(t.TempDir(), "tradepost.yaml")
+	write := func(v any) {
+		b, err := json.Marshal(v)
+		must(t, err)
+		must(t, os.WriteFile(file, b, 0o600))
+	}
+	write(defaults(root))
+	if got, want := ok(t, nil, "config", "show", "--config", file), ok(t, nil, "config", "show"); got != want {
+		t.Errorf("with the schema's defaults:\n%s\nwithout a file:\n%s", got, want)
+	}
+	if out := ok(t, nil, "config", "show", "--config", file, "--origin"); strings.Contains(out, " default") {
+		t.Errorf("the schema lacks a setting:\n%s", out)
+	}
+	for key, p := range root.Properties {
+		for _, choice := range p.Enum {
+			write(map[string]string{key: choice})
+			ok(t, nil, "config", "validate", file)
+		}
+	}
+}
+
+// A node that runs goes on with the certificate that it had, so only this keeps a restart from ending it.
+func TestServe_DryRunReadsTheCertificate(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "tradepost.yaml")
+	must(t, os.WriteFile(file, []byte("web_cert: "+file+"\nweb_key: "+file), 0o600))
+	if r := tradepost(t, nil, "", "serve", "--config", file, "--dry-run"); r.code != exitUsage || !strings.Contains(r.stderr, "PEM") {
+		t.Errorf("%+v", r)
+	}
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/checkup"
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/support"
+)
+
+type bundleText struct {
+	SchemaVersion int    `json:"schema_version"`
+	File          string `json:"file"`
+	support.Manifest
+}
+
+func (c *cli) debugCommand() *cobra.Command {
+	var sf settingsFlags
+	var out string
+	var duration time.Duration
+	cmd := &cobra.Command{
+		Use: "debug", Short: "Collect what somebody needs to help with a node, without records or secrets",
+		Long: `Write a tar.gz with the checks and settings of this machine, and with state, metrics
+and profiles of the node. Only what is on an allow-list gets in: it has names of sites
+and addresses of nodes, but no records, users, keys, tokens or logs. manifest.json
+names each file, and what was withheld of it. What cannot be had is left out, so it
+works while the node is down.`,
+		Example: `  tradepost debug --config /etc/tradepost/tradepost.yaml --duration 1m`,
+		Args:    want(),
+	}
+	sf.registerPlace(cmd)
+	cmd.Flags().StringVar(&out, "out", "", "file to write (default: tradepost-debug-TIME.tar.gz)")
+	cmd.Flags().DurationVar(&duration, "duration", 10*time.Second, "how long to profile the processor, between two scrapes of the metrics")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if duration <= 0 || duration > httpapi.MaxProfile {
+			return usage("--duration", "%s is not above 0s and at most %s", duration, httpapi.MaxProfile)
+		}
+		s, err := c.settings(&sf, cmd.Flags())
+		if err != nil {
+			return err
+		}
+		c.timeout += duration
+		api, err := c.localClient(cmd, s)
+		if err != nil {
+			return err
+		}
+		if out == "" {
+			out = "tradepost-debug-" + c.now().UTC().Format("20060102-150405") + ".tar.gz"
+		}
+		c.note("watching the node at %s for %s", c.asked, duration)
+		return c.writeBundle(cmd.Context(), out, append(c.machineSources(s), nodeSources(api, duration)...))
+	}
+	return cmd
+}
+
+func (c *cli) writeBundle(ctx context.Context, name string, sources []support.Source) error {
+	f, err := c.create(name)
+	if err != nil {
+		return failed("write bundle", name, err)
+	}
+	m, err := support.Write(ctx, f, c.now(), sources)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, c.remove(name))
+	}
+	g := columns("file", "bytes", "note")
+	g.right, g.whole = []int{1}, true
+	for _, f := range m.Files {
+		switch {
+		case f.Missing != "":
+			g.add(f.Name, "", "missing: "+f.Missing)
+		case f.Withheld != nil:
+			g.add(f.Name, f.Bytes, "withheld: "+strings.Join(f.Withheld, ", "))
+		default:
+			g.add(f.Name, f.Bytes, "")
+		}
+	}
+	return c.print(bundleText{schemaVersion, name, m}, func(w io.Writer) {
+		g.render(w)
+		fmt.Fprintln(w, "written to", visible(name))
+	})
+}
+
+// machineSources and nodeSources are the allow-list. Messages of errors are not on it: they may quote a record.
+func (c *cli) machineSources(s node.Settings) []support.Source {
+	return []support.Source{
+		support.Document("machine/version.json", "version go platform", func(context.Context) (versionText, error) { return thisVersion(), nil }),
+		support.Document("machine/settings.json", "dir listen.* advertise.* masters preset raft_log city country log_level log_format *.every sign_in.idle sign_in.most", func(context.Context) (map[string]any, error) {
+			values := map[string]any{}
+			for _, x := range s.List() {
+				values[x.Key] = x.Value()
+			}
+			return values, nil
+		}),
+		support.Document("machine/checks.json", "check grade found remedy", func(ctx context.Context) ([]checkup.Finding, error) { return c.machine(s).Examine(ctx), nil }),
+	}
+}
+
+func nodeSources(api *httpapi.Client, duration time.Duration) []support.Source {
+	profile := func(kind string) support.Source {
+		return support.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return api.Profile(ctx, kind, duration) })
+	}
+	return []support.Source{
+		support.Document("node/status.json", "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address relay.address code lease.state outbox.oldest suspect_since",
+			func(ctx context.Context) (s node.Status, err error) {
+				err = api.Status(ctx, &s)
+				return s, err
+			}),
+		support.Document("node/nodes.json", "id site role status city *_address state since frozen_since thawed program services.* vitals.version vitals.above vitals.trouble vitals.oldest_unsent vitals.lease vitals.certificate_ends", api.Nodes),
+		support.Document("node/raft.json", "id address suffrage", api.Peers),
+		support.Document("node/autopilot.json", "contact_limit policy.* servers.*", api.Autopilot),
+		support.Document("node/upgrade.json", "nodes.site nodes.program", api.Upgrade),
+		support.Document("node/gossip.json", "members.* keys.id keys.state keys.from", api.Gossip),
+		support.Document("node/certificates.json", "kind site serial ends", api.Certificates),
+		profile("goroutine"), profile("heap"),
+		support.Verbatim("node/metrics-before.txt", api.Scrape), profile("cpu"), support.Verbatim("node/metrics-after.txt", api.Scrape),
+	}
+}

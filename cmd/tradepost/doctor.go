@@ -1,0 +1,229 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/checkup"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/node"
+)
+
+func (c *cli) preflightCommand() *cobra.Command {
+	var sf settingsFlags
+	var detailed bool
+	cmd := &cobra.Command{
+		Use: "preflight", Short: "Look whether this machine is fit for a node, before one starts",
+		Long: `Look at the disk, its speed and room, the clock, limits, ports, certificates and the
+lines to the masters, with the flags or the file that the node will be given. Nothing
+is changed. The exit code is 1 if a node would not work here.`,
+		Example: `  tradepost preflight --dir /var/lib/tradepost --http 127.0.0.1:8400
+  tradepost preflight --config /etc/tradepost/tradepost.yaml`,
+		Args: want(),
+	}
+	sf.register(cmd)
+	role := cmd.Flags().String("role", "", "master or replica, which needs fewer ports (default: as the node in --dir, or master)")
+	complete(cmd, "role", "master", "replica")
+	detailedFlag(cmd, &detailed, "there is a warning")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		s, err := c.settings(&sf, cmd.Flags())
+		if err != nil {
+			return err
+		}
+		if !slices.Contains([]string{"", "master", "replica"}, *role) {
+			return usage("--role", "%q is not master or replica", *role)
+		}
+		if id, err := node.ReadIdentity(s.Dir); err == nil && *role == "" {
+			*role = string(id.Role)
+		}
+		m := c.machine(s)
+		m.Listen, m.Packets = portsOf(s, *role != "replica")
+		return c.diagnose(m.Examine(cmd.Context()), detailed, unfitHere)
+	}
+	return cmd
+}
+
+const unfitHere = "a node does not work here"
+
+// machine is what is looked at for a node of these settings, which need not have been made yet.
+func (c *cli) machine(s node.Settings) checkup.Machine {
+	m := checkup.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.now(), Dial: new(net.Dialer).DialContext}
+	if id, err := node.ReadIdentity(s.Dir); err == nil {
+		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == cmp.Or(s.Advertise.Sync, s.Listen.Sync) })
+		m.Certificates = []string{filepath.Join(s.Dir, "ca.crt"), filepath.Join(s.Dir, "node.crt")}
+	}
+	if s.WebCert != "" {
+		m.Certificates = append(m.Certificates, s.WebCert)
+	}
+	return m
+}
+
+// portsOf returns where a node listens.
+func portsOf(s node.Settings, master bool) (tcp, udp []string) {
+	tcp = []string{s.Listen.HTTP}
+	if master || s.Relay {
+		tcp = append(tcp, s.Listen.Sync)
+	}
+	if master {
+		tcp = append(tcp, s.Listen.Raft)
+	}
+	if s.Listen.Gossip != "" {
+		tcp, udp = append(tcp, s.Listen.Gossip), append(udp, s.Listen.Gossip)
+	}
+	return tcp, udp
+}
+
+// localClient is client with address and token of the node of these settings, where no others are named.
+func (c *cli) localClient(cmd *cobra.Command, s node.Settings) (*httpapi.Client, error) {
+	if c.addr == defaultAddr && !cmd.Flags().Changed("addr") {
+		c.addr = s.Listen.HTTP
+		if s.WebCert != "" {
+			c.addr = cmp.Or(s.WebAddress, "https://"+cmp.Or(s.Advertise.HTTP, s.Listen.HTTP))
+		}
+	}
+	if _, err := node.ReadAdminToken(s.Dir); err == nil && c.tokenFile == "" {
+		c.tokenFile = filepath.Join(s.Dir, "admin.token")
+	}
+	return c.client()
+}
+
+func (c *cli) doctorCommand() *cobra.Command {
+	var sf settingsFlags
+	var detailed bool
+	cmd := &cobra.Command{
+		Use: "doctor", Short: "Look what is wrong with the node on this machine, and say what to do",
+		Long: `Look at the machine as preflight does, at what the node says of itself, and at a master
+at the health of the others. Address and token are those of its settings, unless others
+are named. Each finding says what to do. The exit code is 1 if the node does not work,
+or soon will not.`,
+		Example: `  tradepost doctor --dir /var/lib/tradepost`,
+		Args:    want(),
+	}
+	sf.registerPlace(cmd)
+	detailedFlag(cmd, &detailed, "there is a warning")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		s, err := c.settings(&sf, cmd.Flags())
+		if err != nil {
+			return err
+		}
+		api, err := c.localClient(cmd, s)
+		if err != nil {
+			return err
+		}
+		m := c.machine(s)
+		if nodes, err := api.Nodes(cmd.Context()); err == nil { // else those that it knew when it joined
+			m.Peers = nil
+			for _, n := range nodes {
+				if n.Role == "master" && n.Status != "removed" && !n.Self {
+					m.Peers = append(m.Peers, n.Sync)
+				}
+			}
+		}
+		return c.diagnose(append(m.Examine(cmd.Context()), c.examineNode(cmd.Context(), api)...), detailed, unfitHere)
+	}
+	return cmd
+}
+
+func (c *cli) examineNode(ctx context.Context, api *httpapi.Client) []checkup.Finding {
+	var status node.Status
+	if err := api.Status(ctx, &status); err != nil {
+		remedy := cmp.Or(remedies[crm.CodeOf(err)], "Start it, or name its address with --addr; its log says why it stopped.")
+		return []checkup.Finding{{Check: "node at " + c.asked, Grade: checkup.Failure, Found: reason(err), Remedy: remedy}}
+	}
+	found := symptoms(status, c.now())
+	if status.MasterStatus != nil && status.Leader != 0 {
+		found = append(found, quorumFinding(ctx, api, checkup.Warning))
+	}
+	return found
+}
+
+// quorumFinding says how the masters are; it is of grade ill if one is not healthy.
+func quorumFinding(ctx context.Context, api *httpapi.Client, ill checkup.Grade) checkup.Finding {
+	s, err := api.Autopilot(ctx)
+	f := checkup.Finding{Check: "quorum", Grade: checkup.Good, Found: quorumText(s)}
+	switch {
+	case err != nil:
+		f.Grade, f.Found, f.Remedy = checkup.Warning, "the masters' health was not told", "Earlier releases do not tell it, and later ones only to admins: look at tradepost status of each master."
+	case !s.Healthy:
+		f.Grade, f.Remedy = ill, "Start or replace that master; tradepost operator autopilot state shows more."
+		for _, x := range s.Servers {
+			if !x.Healthy {
+				f.Found += fmt.Sprintf("; node %d %s", x.Node, x.Trouble)
+			}
+		}
+	case s.FailureTolerance == 0:
+		f.Grade, f.Remedy = checkup.Warning, "Nothing is decided while a voter is down; branches work on. With three voters one may be."
+	}
+	return f
+}
+
+// diagnose prints the findings, and ends with the verdict if one is a failure.
+func (c *cli) diagnose(found []checkup.Finding, detailed bool, verdict string) error {
+	if err := c.print(list(found), func(w io.Writer) {
+		for _, f := range found {
+			fmt.Fprintf(w, "%-7s  %s: %s\n", f.Grade, f.Check, f.Found)
+			if f.Remedy != "" {
+				fmt.Fprintf(w, "         → %s\n", f.Remedy)
+			}
+		}
+	}); err != nil {
+		return err
+	}
+	worst := checkup.Worst(found)
+	if worst == checkup.Failure {
+		return &crm.Error{Code: codeUnfit, Message: verdict + ": see what is marked as a failure"}
+	}
+	return attention(detailed && worst == checkup.Warning)
+}
+
+const (
+	mostOffset = time.Second      // between a branch's clock and the masters', before somebody should look
+	mostWait   = 10 * time.Minute // of an edit in an outbox that has a line
+	mostBackup = 26 * time.Hour   // since the last one: a day, and some time to make it
+)
+
+// symptoms are what a node's state says of its health.
+func symptoms(s node.Status, now time.Time) []checkup.Finding {
+	var out []checkup.Finding
+	add := func(grade checkup.Grade, check, remedy, format string, args ...any) {
+		out = append(out, checkup.Finding{Check: check, Grade: grade, Found: fmt.Sprintf(format, args...), Remedy: remedy})
+	}
+	if s.Ready {
+		add(checkup.Good, "node", "", "%s of %s, ready", s.Role, s.Site)
+	} else {
+		add(checkup.Failure, "node", "Its log and docs/alerts.md say what to do.", "not ready: %s", s.NotReady)
+	}
+	if r := s.ReplicaStatus; r != nil {
+		if !r.Connected {
+			add(checkup.Warning, "line to head office", "People work on meanwhile. Look at the line, and at the firewall of the masters.", "cut: %s", r.Trouble)
+		}
+		if off := time.Duration(r.OffsetMillis * float64(time.Millisecond)); off.Abs() > mostOffset {
+			add(checkup.Warning, "clock", "Start chrony or systemd-timesyncd.", "%v away from that of the masters", off.Round(time.Millisecond))
+		}
+		if old := r.Outbox.Oldest; r.Connected && !old.IsZero() && now.Sub(old) > mostWait {
+			add(checkup.Warning, "edits to send", "tradepost outbox list shows them, and the node's log why they wait.", "%d wait, the oldest since %s", r.Outbox.Entries, old.Format(time.DateTime))
+		}
+		if r.Stuck || r.Damage != "" {
+			add(checkup.Failure, "data", "docs/alerts.md says what to do about damage.", "damaged, and not mended by itself: %s", r.Damage)
+		}
+	}
+	if m := s.MasterStatus; m != nil {
+		switch {
+		case m.Leader == 0:
+			add(checkup.Failure, "masters", "Start the other masters: most of them must run.", "nobody leads")
+		case m.BackupAt.IsZero() || now.Sub(m.BackupAt) > mostBackup:
+			add(checkup.Warning, "backup", "tradepost backup schedule says why, or how to set one up.", "none since yesterday")
+		}
+	}
+	return out
+}

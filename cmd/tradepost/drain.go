@@ -1,0 +1,194 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/httpapi"
+)
+
+// codeUnanswered is the code of an order that a node has not carried out in time.
+const codeUnanswered crm.Code = "order_pending"
+
+const (
+	// orderDeadline is how long a node is given to answer an order, unless somebody says otherwise.
+	orderDeadline = 5 * time.Minute
+	// orderPoll is the time between two looks for the answer.
+	orderPoll = 200 * time.Millisecond
+)
+
+// namedNode returns the node of that number, as the one at --addr knows it.
+func (c *cli) namedNode(ctx context.Context, number string) (api *httpapi.Client, n httpapi.NodeText, err error) {
+	if n.Node, err = nodeNumber(number); err != nil {
+		return nil, n, err
+	}
+	if api, err = c.client(); err != nil {
+		return nil, n, err
+	}
+	nodes, err := api.Nodes(ctx)
+	if i := slices.IndexFunc(nodes, func(o httpapi.NodeText) bool { return o.Node == n.Node }); i >= 0 {
+		return api, nodes[i], nil
+	}
+	return api, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node; tradepost node list shows them"}))
+}
+
+func (c *cli) nodeStatus() *cobra.Command {
+	return &cobra.Command{
+		Use: "status NODE", Short: "Show what a node serves, and how far its drain or restart is", Args: want("NODE"),
+		Long: `Show one node as the node at --addr knows it, by the number of node list: its roles,
+its address for clients, how far a drain or restart is, and what it has said of itself.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			_, n, err := c.namedNode(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return c.print(one(n), func(w io.Writer) { writeNodeStatus(w, n) })
+		},
+	}
+}
+
+func writeNodeStatus(w io.Writer, n httpapi.NodeText) {
+	line := func(name, text string) {
+		if text != "" {
+			fmt.Fprintf(w, "%-12s %s\n", name, visible(text))
+		}
+	}
+	line("node", fmt.Sprintf("%d, a %s at %s", n.Node, n.Role, n.Site))
+	line("status", standing(n))
+	line("heard", heard(n, false))
+	line("url", cmp.Or(n.URL, "none, so no clients are sent there"))
+	for _, role := range discovery.Roles {
+		line(string(role), n.Services[role].String())
+	}
+	line("drain", progressOf(n.Drain))
+	line("restart", progressOf(n.Restart))
+	v := n.Vitals
+	if v == nil {
+		return
+	}
+	if !n.Self && n.ToldSeconds != nil {
+		fmt.Fprintf(w, "\nAs it said %s ago:\n", ago(*n.ToldSeconds))
+	}
+	line("program", v.Version)
+	line("not ready", v.NotReady)
+	line("drain waits", v.DrainWaits)
+	if n.Role == "master" {
+		line("raft", map[bool]string{true: "leads", false: "follows"}[v.Leads])
+		return
+	}
+	line("line", map[bool]string{true: "connected to " + v.Above, false: "cut off " + v.Trouble}[v.Connected])
+	line("outbox", count(v.Unsent, "edit"))
+	line("digests", map[bool]string{true: "differ, and are being repaired", false: "no difference found"}[v.Differs])
+}
+
+func progressOf(o discovery.Order) string {
+	asked := fmt.Sprintf(" (asked by %s, %s)", o.By, o.At.UTC().Format("2006-01-02 15:04 UTC"))
+	switch {
+	case !o.Given():
+		return ""
+	case o.Pending():
+		return "not done yet" + asked
+	case o.Done():
+		return "done" + asked
+	}
+	return "refused" + asked + ": " + o.Refusal
+}
+
+func (c *cli) nodeDrain() *cobra.Command {
+	var force, detach bool
+	var deadline time.Duration
+	cmd := &cobra.Command{
+		Use: "drain NODE", Short: "Send a node's clients elsewhere, and wait until it holds nothing that others lack", Args: want("NODE"),
+		Long: `Have a node send its clients to others until node resume, also over restarts. It is
+drained when its requests and imports have ended, and a replica's outbox is empty and
+its digests are the masters', or a master has handed over the lead. It goes on
+replicating, and a master goes on voting. Ask a master.
+
+Ending this command does not end the drain.`,
+		Example: `  tradepost node drain 4 --deadline 10m`,
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "also if its clients have no other node")
+	cmd.Flags().BoolVar(&detach, "detach", false, "do not wait; node status shows how far it is")
+	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "how long to wait")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx := cmd.Context()
+		api, n, err := c.namedNode(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if n.ServiceText, err = api.Drain(ctx, n.Node, force); err != nil {
+			return err
+		}
+		if detach {
+			return c.printDone("draining", "node "+args[0])
+		}
+		if _, err := c.awaitOrder(ctx, api, n, deadline, func(n httpapi.NodeText) discovery.Order { return n.Drain }); err != nil {
+			return err
+		}
+		return c.printDone("drained", "node "+args[0])
+	}
+	return cmd
+}
+
+func (c *cli) nodeResume() *cobra.Command {
+	return &cobra.Command{
+		Use: "resume NODE", Short: "Let a drained node serve clients again", Args: want("NODE"),
+		Long: `End the drain of a node, and withdraw a restart that it has not begun. It serves again
+as soon as it hears of it. Ask a master.
+
+A drained branch that is cut off can be asked itself. Tell head office: until the line
+is back the masters take it for drained, and removing it would lose its new edits.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, n, err := c.namedNode(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if n.ServiceText, err = api.Resume(cmd.Context(), n.Node); err != nil {
+				return err
+			}
+			if n.Drain.Given() {
+				c.note("at this branch only: tell head office not to remove it, and to run `tradepost node resume %d` at a master", n.Node)
+			}
+			return c.printDone("resumed", "node "+args[0])
+		},
+	}
+}
+
+// awaitOrder returns the node once it has carried the order out. The master that is asked may be
+// away meanwhile: it may be that node.
+func (c *cli) awaitOrder(ctx context.Context, api *httpapi.Client, n httpapi.NodeText, deadline time.Duration, order func(httpapi.NodeText) discovery.Order) (httpapi.NodeText, error) {
+	ctx, cancel := context.WithTimeout(ctx, deadline)
+	defer cancel()
+	item, said := fmt.Sprintf("node %d", n.Node), ""
+	for order(n).Pending() {
+		select {
+		case <-ctx.Done():
+			return n, &crm.Error{Code: codeUnanswered, Item: item, Message: fmt.Sprintf("%s; the order stands until `tradepost node resume %d`",
+				cmp.Or(said, "it has not answered: it is down, cut off, or of an earlier release"), n.Node)}
+		case <-time.After(orderPoll):
+		}
+		nodes, err := api.Nodes(ctx)
+		if exitCode(err) == exitDenied {
+			return n, err
+		}
+		if i := slices.IndexFunc(nodes, func(o httpapi.NodeText) bool { return o.Node == n.Node }); i >= 0 {
+			n = nodes[i]
+		}
+		if v := n.Vitals; v != nil && n.Drain.Pending() && v.DrainWaits != "" && v.DrainWaits != said {
+			said = v.DrainWaits
+			c.note("%s: %s", item, visible(said))
+		}
+	}
+	if !order(n).Done() {
+		return n, &crm.Error{Code: crm.CodeGuard, Item: item, Message: cmp.Or(visible(order(n).Refusal), "somebody has withdrawn the order")}
+	}
+	return n, nil
+}

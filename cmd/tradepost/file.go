@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/httpapi"
+)
+
+func (c *cli) fileCommand() *cobra.Command {
+	return grouped(&cobra.Command{
+		Use: "file", Short: "Files that are attached to records",
+		Long: `Attach files to records of any entity. Whoever sees a record sees its files, at every
+branch that holds it, also while the line is down. To delete one and to get it back, use
+tradepost record delete file FILE and tradepost record restore file FILE.`,
+	}, c.fileAdd(), c.fileList(), c.fileGet())
+}
+
+func (c *cli) fileAdd() *cobra.Command {
+	return &cobra.Command{
+		Use: "add ENTITY ID PATH...", Short: "Attach files to a record; after a break it goes on where it was", Args: cobra.MinimumNArgs(3), ValidArgsFunction: c.live(entityNames),
+		Example: "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.client()
+			if err != nil {
+				return err
+			}
+			var out []httpapi.Stored
+			g := columns("id", "name", "bytes")
+			for _, path := range args[2:] {
+				stored, err := c.attach(cmd.Context(), api, args[0], args[1], path)
+				if err != nil {
+					return err
+				}
+				out = append(out, stored)
+				g.add(stored.ID, filepath.Base(path), stored.At)
+			}
+			return c.print(list(out), g.render)
+		},
+	}
+}
+
+func (c *cli) attach(ctx context.Context, api *httpapi.Client, entity, id, path string) (httpapi.Stored, error) {
+	f, err := c.open(path)
+	if err != nil {
+		return httpapi.Stored{}, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return httpapi.Stored{}, err
+	}
+	return api.Attach(ctx, entity, id, httpapi.FileHead{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
+}
+
+func (c *cli) fileList() *cobra.Command {
+	return &cobra.Command{
+		Use: "list ENTITY ID", Short: "List the files of a record, the last one first", Args: want("ENTITY", "ID"), ValidArgsFunction: c.live(entityNames),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.client()
+			if err != nil {
+				return err
+			}
+			files, err := api.Files(cmd.Context(), args[0], args[1])
+			if err != nil {
+				return err
+			}
+			g := columns("id", "name", "type", "bytes", "attached", "by")
+			for _, f := range files {
+				g.add(f.ID, f.Name, f.Type, f.Size, f.AttachedAt.Local().Format("2006-01-02 15:04"), f.AttachedBy)
+			}
+			return c.print(list(files), g.render)
+		},
+	}
+}
+
+func (c *cli) fileGet() *cobra.Command {
+	return &cobra.Command{
+		Use: "get FILE", Short: "Write a file to the standard output", Args: want("FILE"),
+		Example: "  tradepost file get 01890f3e-7c5a-7d2b-8e4f-0123456789ab >contract.pdf",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.client()
+			if err != nil {
+				return err
+			}
+			return api.Download(cmd.Context(), args[0], c.stdout)
+		},
+	}
+}

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestMetricsCommands(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	for _, c := range []struct {
+		args []string
+		code int
+		want string
+	}{
+		{[]string{"catalogue", "Outbox"}, exitOK, "tradepost_outbox_rejected_total{reason}  counter, at replica"},
+		{[]string{"catalogue", "-o", "json"}, exitOK, `"schema_version"`},
+		{[]string{"rules"}, exitOK, string(readFile(t, "../../configs/prometheus/alerts.yaml"))},
+		{[]string{"rules", "--runbooks", "alerts.md"}, exitUsage, "not the URL"},
+		{[]string{"dashboard", "wan"}, exitOK, string(readFile(t, "../../configs/grafana/tradepost-wan.json"))},
+		{[]string{"dashboard", "van"}, exitUsage, "fleet, site, masters, wan, crm"},
+		{[]string{"dashboard"}, exitUsage, "--to DIR"},
+		{[]string{"dashboard", "--to", dir}, exitOK, "tradepost-crm.json"},
+	} {
+		if r := tradepost(t, nil, "", append([]string{"metrics"}, c.args...)...); r.code != c.code || !strings.Contains(r.stdout+r.stderr, c.want) {
+			t.Errorf("%v: exit %d: %.300s%s", c.args, r.code, r.stdout, r.stderr)
+		}
+	}
+	if files, err := filepath.Glob(filepath.Join(dir, "*.json")); len(files) != 5 {
+		t.Errorf("wrote %v, %v", files, err)
+	}
+}

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/leak"
+	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/support"
+)
+
+// ofRealMasters show what a desk has not; TestOperator does for them what TestEveryListHasJSON does for the rest.
+var ofRealMasters = []string{"operator autopilot get", "operator autopilot state", "operator gossip list", "operator gossip members", "cert list", "upgrade status", "upgrade check"}
+
+// loneMaster runs a cluster of one master, and returns how commands reach it, and its directory.
+func loneMaster(t *testing.T) (*desk, string) {
+	t.Helper()
+	s, env := node.DefaultSettings(), node.Env{Logger: slog.New(slog.DiscardHandler)}
+	s.Dir, s.RaftLog = t.TempDir(), "memory"
+	s.Listen = node.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
+	s.Advertise.Sync = "127.0.0.1:1" // a join string needs a port, and nobody calls
+	_, err := node.Init(t.Context(), node.InitOptions{Settings: s, Site: "hq"}, env)
+	must(t, err)
+	n, err := node.Open(s, env)
+	must(t, err)
+	done := make(chan error, 1)
+	go func() { done <- errors.Join(n.Run(t.Context()), n.Close()) }()
+	t.Cleanup(func() { must(t, <-done) })
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	for tick := time.Tick(20 * time.Millisecond); ; <-tick {
+		status, err := n.Status(ctx)
+		must(t, errors.Join(err, ctx.Err()))
+		if status.Ready && status.Sealing {
+			return &desk{url: "http://" + n.HTTPAddr(), token: filepath.Join(s.Dir, "admin.token")}, s.Dir
+		}
+	}
+}
+
+func TestOperator(t *testing.T) {
+	t.Parallel()
+	d, dir := loneMaster(t)
+	for _, line := range ofRealMasters {
+		wants(t, ok(t, d, strings.Fields(line+" -o json")...), `"schema_version": 1`)
+	}
+	for _, step := range []struct {
+		line string
+		exit int
+		says string
+	}{
+		{"operator autopilot state --detailed-exitcode", exitOK, "1 of 1 voter healthy, failure tolerance 0"},
+		{"operator autopilot set --stabilization 42s", exitOK, "42s"},
+		{"operator autopilot set --max-trailing 777", exitOK, "42s"},
+		{"operator autopilot set --min-quorum 1", exitUsage, "min_quorum"},
+		{"operator autopilot set", exitUsage, "say what"},
+		{"operator autopilot get", exitOK, "777"},
+		{"node promote 1", exitOK, "promoted"},
+		{"node demote 1 --yes", exitFailed, "lose their quorum"},
+		{"node demote 7", exitFailed, "no such node"},
+		{"upgrade hold", exitOK, "held"},
+		{"upgrade status", exitOK, "holds"},
+		{"upgrade hold --release --yes", exitOK, "not held"},
+		{"upgrade rollback", exitFailed, "it is final"},
+		{"upgrade finalize -o json", exitOK, `"held": false`},
+		{"operator raft recover", exitUsage, "two clusters"},
+	} {
+		if r := tradepost(t, d, "", strings.Fields(step.line)...); r.code != step.exit || !strings.Contains(r.stdout+r.stderr, step.says) {
+			t.Errorf("%s: want exit %d and %q, got %+v", step.line, step.exit, step.says, r)
+		}
+	}
+	tradepost(t, d, "", "operator", "gossip", "rotate") // the cluster's first key may be on its way already
+	wants(t, ok(t, d, "operator", "gossip", "list"), "primary", "installed")
+	wants(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "on its way already")
+	before := ok(t, d, "cert", "list")
+	var rotated listing[httpapi.Certificate]
+	must(t, json.Unmarshal([]byte(ok(t, d, "cert", "rotate", "-o", "json")), &rotated))
+	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(ok(t, d, "cert", "list"), serial) {
+		t.Errorf("serial %s after\n%s", serial, before)
+	}
+	late := func(w *world) { w.now = func() time.Time { return rotated.Items[0].Ends.Add(-time.Hour) } }
+	if r := runIn(t, d, late, "", "cert", "list", "--detailed-exitcode"); r.code != exitAttention {
+		t.Errorf("an hour before a certificate ends: %+v", r)
+	}
+	t.Run("debug", func(t *testing.T) { testCanaries(t, d, dir) })
+}
+
+// testCanaries puts secrets and people wherever a node has some, and looks for them in its bundle.
+func testCanaries(t *testing.T, d *desk, dir string) {
+	canaries := []string{"Canary Customer", "canary.user@example.com", "canary-mail-login", "canary-mail-password", "canarysearched"}
+	ok(t, d, "record", "create", "account", "name="+canaries[0])
+	ok(t, d, "record", "create", "user", "name=Bird", "email="+canaries[1])
+	ok(t, d, "search", canaries[4])
+	password, config, bundle := filepath.Join(dir, "mail.password"), filepath.Join(dir, "tradepost.yaml"), filepath.Join(t.TempDir(), "debug.tar.gz")
+	must(t, os.WriteFile(password, []byte(canaries[3]), 0o600))
+	must(t, os.WriteFile(config, fmt.Appendf(nil, "dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\nmail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n", dir, canaries[1], canaries[2], password), 0o600))
+	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.token))), strings.TrimSpace(ok(t, d, "token", "create", "--site", "hq")))
+	for _, key := range []string{"ca.key", "node.key"} {
+		canaries = append(canaries, strings.Split(string(readFile(t, filepath.Join(dir, key))), "\n")[2])
+	}
+	ok(t, d, "debug", "--config", config, "--out", bundle, "--duration", "10ms")
+
+	files, m := unpackBundle(t, bundle)
+	for _, f := range m.Files {
+		if f.Missing != "" || f.SHA256 != fmt.Sprintf("%x", sha256.Sum256(readFile(t, filepath.Join(files, filepath.Base(f.Name))))) {
+			t.Errorf("in the manifest: %+v", f)
+		}
+	}
+	if !slices.ContainsFunc(m.Files, func(f support.File) bool { return slices.Contains(f.Withheld, "mail.user") }) {
+		t.Errorf("the manifest does not say what was withheld: %+v", m)
+	}
+	// These show that the search sees into documents, metrics and packed profiles.
+	allowed := []string{"Allowedville", "tradepost_autopilot_healthy 1", "memberLoop"}
+	for _, text := range slices.Concat(canaries, allowed) {
+		report, err := leak.For(text).Dirs(files)
+		if err != nil || report.Files != len(m.Files)+1 || (len(report.Found) > 0) != slices.Contains(allowed, text) {
+			t.Errorf("search for %q: %+v, %v", text, report, err)
+		}
+	}
+
+	ok(t, d, "debug", "--config", config, "--out", bundle, "--addr", "127.0.0.1:1")
+	_, m = unpackBundle(t, bundle)
+	for _, f := range m.Files {
+		if (f.Missing != "") != strings.HasPrefix(f.Name, "node/") {
+			t.Errorf("of a node that is down: %+v", f)
+		}
+	}
+}
+
+// unpackBundle puts all files into one directory.
+func unpackBundle(t *testing.T, name string) (dir string, m support.Manifest) {
+	t.Helper()
+	z, err := gzip.NewReader(bytes.NewReader(readFile(t, name)))
+	must(t, err)
+	dir = t.TempDir()
+	archive := tar.NewReader(z)
+	for h, err := archive.Next(); err != io.EOF; h, err = archive.Next() {
+		must(t, err)
+		b, err := io.ReadAll(archive)
+		must(t, errors.Join(err, os.WriteFile(filepath.Join(dir, filepath.Base(h.Name)), b, 0o600)))
+	}
+	must(t, json.Unmarshal(readFile(t, filepath.Join(dir, "manifest.json")), &m))
+	return dir, m
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/rollout"
+)
+
+func (c *cli) placementVerify() *cobra.Command {
+	var detailed bool
+	cmd := &cobra.Command{
+		Use: "verify", Short: "Compare the applied plan with the fleet, and predicted with measured latency",
+		Long: `Show for each client of the plan that was applied last where discovery sends him, the
+round trip that was predicted, and the one that his browsers, his site's node or wan
+probe --from-here have measured; and in what the fleet is not as planned. Ask a master.`,
+		Args: want(),
+	}
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if the fleet is not as planned, or a client is served worse than predicted")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		r, err := api.VerifyPlan(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if err := c.print(one(r), func(w io.Writer) { showVerified(w, r, c.now()) }); err != nil || !detailed || r.Holds() {
+			return err
+		}
+		return &crm.Error{Code: codeAttention}
+	}
+	return cmd
+}
+
+func showVerified(w io.Writer, r rollout.Report, now time.Time) {
+	figure := func(ms *float64) string {
+		if ms == nil {
+			return ""
+		}
+		return fmt.Sprintf("%.1f ms", *ms)
+	}
+	g := columns("client", "role", "planned", "served at", "before", "predicted", "measured", "by", "finding")
+	g.right = []int{4, 5, 6}
+	for _, l := range r.Lines {
+		by := ""
+		if l.Measured != nil {
+			by = fmt.Sprintf("%s, %s ago", l.Source, ago(max(0, now.Sub(l.At).Seconds())))
+		}
+		g.add(l.Client, l.Role, l.Planned, l.Served, figure(l.Before), figure(&l.Predicted), figure(l.Measured), by, string(l.Finding))
+	}
+	g.render(w)
+	fmt.Fprintln(w)
+	showProgress(w, r.Progress)
+	if len(r.Drift) == 0 {
+		fmt.Fprintln(w, "The fleet is as planned.")
+	}
+	for _, drift := range r.Drift {
+		fmt.Fprintf(w, "Not as planned: %s.\n", visible(drift))
+	}
+	if slices.ContainsFunc(r.Lines, func(l rollout.Line) bool { return l.Finding == rollout.Unmeasured }) {
+		fmt.Fprintln(w, "What is unmeasured gets a figure when people there open the app, or by `tradepost wan probe --from-here`.")
+	}
+}
+
+func (c *cli) placementHistory() *cobra.Command {
+	return &cobra.Command{Use: "history", Short: "List the rollouts, the newest first", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		p, err := api.Placement(cmd.Context(), crm.Demand{})
+		if err != nil {
+			return err
+		}
+		if p.Plan == nil {
+			return c.print(list(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan was applied yet.") })
+		}
+		all := append([]rollout.Progress{p.Progress}, p.History...)
+		return c.print(list(all), func(w io.Writer) { showRollouts(w, all, c.now().Location()) })
+	}}
+}
+
+func showRollouts(w io.Writer, all []rollout.Progress, zone *time.Location) {
+	g := columns("serial", "plan", "by", "began", "took", "steps", "state", "reason")
+	for _, p := range all {
+		plan, took := fmt.Sprintf("%.12s", p.Digest), ""
+		if p.Reverses != 0 {
+			plan = fmt.Sprintf("rollback of %d", p.Reverses)
+		}
+		if !p.Ended.IsZero() {
+			took = p.Ended.Sub(p.Began).String()
+		}
+		g.add(p.Serial, plan, p.By, p.Began.In(zone).Format(time.DateTime), took, fmt.Sprintf("%d/%d", p.Done, p.Steps), string(p.State), p.Reason)
+	}
+	g.render(w)
+}

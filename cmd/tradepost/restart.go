@@ -1,0 +1,134 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/node"
+)
+
+type restartedText struct {
+	Node    crm.NodeID `json:"node"`
+	Site    string     `json:"site"`
+	Role    string     `json:"role"`
+	Program string     `json:"program"` // that runs now
+	Seconds float64    `json:"seconds"` // from the order to the node's answer
+}
+
+func (c *cli) nodeRestart() *cobra.Command {
+	var all, force bool
+	var deadline time.Duration
+	cmd := &cobra.Command{
+		Use: "restart [NODE...]", Short: "Restart nodes one after the other, into the program that is on their disks", Args: want("[NODE...]"),
+		Long: `Restart nodes, each when the one before is back: masters that follow, the leader, then
+replicas. A node sends its clients elsewhere, empties its outbox or hands over the lead,
+and runs the program that is on its disk now. So this is also how a release that was
+installed comes into use. Ask a master; it need not be able to dial the others.
+
+A node refuses, and serves on, if that program or its settings would not start, or if
+the masters would lose their quorum. The first refusal ends the command.`,
+		Example: `  tradepost node restart 4
+  tradepost node restart --all`,
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "every node")
+	cmd.Flags().BoolVar(&force, "force", false, "also if the quorum is lost meanwhile, as with a single master, or an outbox does not empty")
+	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "how long to wait for each node")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if all == (len(args) > 0) {
+			return usage("NODE", "name nodes, or say --all")
+		}
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		nodes, err := restartOrder(cmd.Context(), api, args)
+		if err != nil {
+			return err
+		}
+		var done []restartedText
+		g := columns("node", "site", "role", "program", "took")
+		for i, n := range nodes {
+			c.note("restarting node %d at %s (%d of %d)", n.Node, n.Site, i+1, len(nodes))
+			r, err := c.restartNode(cmd.Context(), api, n, force, deadline)
+			if err != nil {
+				c.noteLeft(nodes[i+1:])
+				return err
+			}
+			done = append(done, r)
+			g.add(r.Node, r.Site, r.Role, r.Program, ago(r.Seconds))
+		}
+		return c.print(list(done), g.render)
+	}
+	return cmd
+}
+
+func (c *cli) noteLeft(nodes []httpapi.NodeText) {
+	var numbers []string
+	for _, n := range nodes {
+		numbers = append(numbers, fmt.Sprint(n.Node))
+	}
+	if numbers != nil {
+		c.note("the rest was not touched; `tradepost node restart %s` goes on", strings.Join(numbers, " "))
+	}
+}
+
+func (c *cli) restartNode(ctx context.Context, api *httpapi.Client, n httpapi.NodeText, force bool, deadline time.Duration) (_ restartedText, err error) {
+	start := c.now()
+	if n.ServiceText, err = api.Restart(ctx, n.Node, force); err == nil {
+		n, err = c.awaitOrder(ctx, api, n, deadline, func(n httpapi.NodeText) discovery.Order { return n.Restart })
+	}
+	return restartedText{n.Node, n.Site, n.Role, n.Program, c.now().Sub(start).Seconds()}, err
+}
+
+// restartOrder returns the nodes of those numbers, or all, so that the lead moves only once.
+func restartOrder(ctx context.Context, api *httpapi.Client, numbers []string) ([]httpapi.NodeText, error) {
+	nodes, err := api.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes = slices.DeleteFunc(nodes, func(n httpapi.NodeText) bool {
+		return n.Status == "removed" || len(numbers) > 0 && !slices.Contains(numbers, fmt.Sprint(n.Node))
+	})
+	for _, number := range numbers {
+		if !slices.ContainsFunc(nodes, func(n httpapi.NodeText) bool { return fmt.Sprint(n.Node) == number }) {
+			return nil, &crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node, or it is removed; tradepost node list shows their numbers"}
+		}
+	}
+	var status struct{ Leader crm.NodeID }
+	err = api.Status(ctx, &status)
+	rank := func(n httpapi.NodeText) int {
+		switch {
+		case n.Role != "master":
+			return 2
+		case n.Node == status.Leader:
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(nodes, func(a, b httpapi.NodeText) int { return cmp.Compare(rank(a), rank(b)) })
+	return nodes, err
+}
+
+// afterNode returns how the node of this process has ended, unless it is to restart.
+func (c *cli) afterNode(ctx context.Context, dir string, ended error) (err error) {
+	if !errors.Is(ended, node.ErrRestart) {
+		return ended
+	}
+	if ctx.Err() == nil { // else it was told to stop meanwhile
+		err = fmt.Errorf("run the program anew: %w", c.restart())
+	}
+	if shut := node.ShutVault(dir); crm.CodeOf(shut) != crm.CodeNotFound {
+		return errors.Join(err, shut)
+	}
+	return err
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/httpapi"
+)
+
+func (c *cli) reportList() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "Your saved reports and the shared ones", Args: want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.client()
+			if err != nil {
+				return err
+			}
+			reports, err := api.SavedReports(cmd.Context())
+			if err != nil {
+				return err
+			}
+			g := columns("name", "by", "shared", "entity", "group", "measure", "period", "filter")
+			for _, r := range reports {
+				shared := ""
+				if r.Shared {
+					shared = "yes"
+				}
+				g.add(r.Name, r.By, shared, r.Entity, r.Group, r.Measure, r.Period, r.Filter)
+			}
+			return c.print(list(reports), g.render)
+		},
+	}
+}
+
+func (c *cli) reportSave() *cobra.Command {
+	var s httpapi.Summary
+	var r httpapi.SavedReport
+	var wait waitFlag
+	cmd := &cobra.Command{
+		Use: "save ENTITY NAME", Short: "Keep a report under a name; one of yours that has it is replaced", Args: want("ENTITY", "NAME"), ValidArgsFunction: c.live(entityNames),
+		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)' --filter 'stage == "Closed Won"' --period close_date:last_12_months --shown line --shared`,
+	}
+	c.reportFlags(cmd, &s)
+	f := cmd.Flags()
+	f.StringVar(&r.Shown, "shown", "table", "how the app shows it: table, pivot, bars, line, funnel, map or number")
+	f.BoolVar(&r.Shared, "shared", false, "everybody sees it")
+	f.StringVar(&r.Description, "description", "", "what it is for")
+	wait.register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		r.Entity, r.Name = args[0], args[1]
+		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = s.Group, s.Measure, s.Filter, s.Period, s.Sort, s.Limit, s.Currency, s.RateDate
+		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return api.SaveReport(ctx, r, w)
+		})
+	}
+	return cmd
+}
+
+func (c *cli) reportRun() *cobra.Command {
+	var format, language string
+	cmd := &cobra.Command{
+		Use: "run NAME", Short: "Show a saved report, or write it into a file", Args: want("NAME"),
+		Example: `  tradepost report run "Revenue by month"
+  tradepost report run "Revenue by month" --format pdf --language fr >revenue.pdf`,
+	}
+	cmd.Flags().StringVar(&format, "format", "", "write a file to standard output: csv or pdf")
+	cmd.Flags().StringVar(&language, "language", "", "of the file: en, fr, es or sk")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		r, err := findReport(cmd.Context(), api, args[0])
+		if err != nil {
+			return err
+		}
+		if format != "" {
+			return api.ReportFile(cmd.Context(), r, format, language, c.stdout)
+		}
+		s := r.Summary()
+		s.Titles = c.form == formTable
+		return c.showReport(cmd.Context(), api, s)
+	}
+	return cmd
+}
+
+func (c *cli) reportRemove() *cobra.Command {
+	var wait waitFlag
+	cmd := &cobra.Command{Use: "remove NAME", Short: "Forget a saved report; the records stay", Args: want("NAME")}
+	wait.register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			r, err := findReport(ctx, api, args[0])
+			if err != nil {
+				return httpapi.Edited{}, err
+			}
+			return api.Delete(ctx, "saved_report", r.ID, "", w)
+		})
+	}
+	return cmd
+}
+
+// findReport returns the saved report that a name or an id stands for.
+func findReport(ctx context.Context, api *httpapi.Client, name string) (httpapi.SavedReport, error) {
+	reports, err := api.SavedReports(ctx)
+	var known []string
+	for _, r := range reports {
+		if r.ID == name || crm.FoldText(r.Name) == crm.FoldText(name) {
+			return r, nil
+		}
+		known = append(known, r.Name)
+	}
+	if err == nil {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "there is no saved report of this name that you see" + query.Suggest(name, known)}
+	}
+	return httpapi.SavedReport{}, err
+}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/probe"
+	"github.com/tradepost-crm/tradepost/wan"
+)
+
+func (c *cli) wanProbe() *cobra.Command {
+	var throughput, here, detailed bool
+	var as string
+	cmd := &cobra.Command{
+		Use: "probe", Short: "Measure the lines of a node, or of this machine, now",
+		Long: `Have the node send 20 echoes to each node that it can reach: by TCP to the sync ports of
+masters and relays, by UDP to all that gossip. Nodes do so by themselves too, a few lines
+at a time.
+
+With --from-here this machine sends 20 requests to the HTTP port of each node instead,
+without the token. With --as a master keeps the result, so that plans know an office
+that has no node.`,
+		Example: "  tradepost wan probe --throughput\n  tradepost wan probe --from-here --as Porto", Args: want(),
+	}
+	cmd.Flags().BoolVar(&throughput, "throughput", false, "also fetch 256 KiB over each TCP line")
+	cmd.Flags().BoolVar(&here, "from-here", false, "measure from this machine")
+	cmd.Flags().StringVar(&as, "as", "", "site or city of this machine, under which the result is kept")
+	cmd.MarkFlagsMutuallyExclusive("throughput", "from-here")
+	detailedFlag(cmd, &detailed, "echoes were lost")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if as != "" && (!here || !wan.ValidLocation(as)) {
+			return usage("--as", "want the name of a site or city, together with --from-here")
+		}
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		var links []wan.Link
+		if here {
+			links, err = c.probeFromHere(cmd.Context(), api, as)
+		} else {
+			if !cmd.Flags().Changed("timeout") {
+				api.HTTP.Timeout = max(c.timeout, 10*time.Minute) // each line that is down takes 10 s
+			}
+			links, err = api.ProbeWan(cmd.Context(), throughput)
+		}
+		if err != nil {
+			return err
+		}
+		return cmp.Or(c.printLinks(links), attention(detailed && slices.ContainsFunc(links, func(l wan.Link) bool { return l.Loss > 0 })))
+	}
+	return cmd
+}
+
+// probeFromHere measures the way to each node, and has the node of api keep that unless as is empty.
+func (c *cli) probeFromHere(ctx context.Context, api *httpapi.Client, as string) ([]wan.Link, error) {
+	nodes, err := api.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes = slices.DeleteFunc(nodes, func(n httpapi.NodeText) bool { return n.Status == "removed" })
+	links, trains := make([]wan.Link, len(nodes)), make([]probe.Train, len(nodes))
+	var calls errgroup.Group
+	calls.SetLimit(16)
+	for i, n := range nodes {
+		calls.Go(func() error {
+			rtts, err := echo(ctx, api, n)
+			links[i] = wan.Link{From: cmp.Or(as, "here"), To: cmp.Or(n.City, n.Site), ToNode: uint32(n.Node), Source: wan.HTTP,
+				Probes: 1, Probed: c.now(), Loss: float64(probe.Echoes-len(rtts)) / probe.Echoes, Stats: wan.Summarize(rtts)}
+			if err != nil {
+				links[i].Error = err.Error()
+			}
+			trains[i] = probe.NewTrain(uint32(n.Node), rtts)
+			return ctx.Err()
+		})
+	}
+	if err := calls.Wait(); err != nil || as == "" {
+		return links, err
+	}
+	return links, api.RecordWan(ctx, as, trains)
+}
+
+// echo measures the way to a node. It goes without the token, for the address may be only what a branch claims.
+func echo(ctx context.Context, api *httpapi.Client, n httpapi.NodeText) ([]time.Duration, error) {
+	scheme, _, _ := strings.Cut(api.BaseURL, "://")
+	to := &httpapi.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: api.HTTP}
+	if n.Self {
+		to.BaseURL = api.BaseURL
+	}
+	return to.Echo(ctx)
+}
+
+func (c *cli) wanLinks() *cobra.Command {
+	return &cobra.Command{Use: "links", Short: "Show the last probe of every line: round trips, jitter, loss, throughput", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		links, err := api.WanLinks(cmd.Context())
+		if err != nil {
+			return err
+		}
+		c.notePartial(links.Partial)
+		return c.printLinks(links.Items)
+	}}
+}
+
+func (c *cli) wanHistory() *cobra.Command {
+	var last time.Duration
+	cmd := &cobra.Command{
+		Use: "history [SITE] [SITE]", Short: "Show earlier probes of the lines of a site, or between two",
+		Long: `Show earlier probes, the oldest first. A node keeps the last 20,000 that it has made or
+heard of: a master hears of all nodes, a branch keeps its own for longer.`,
+		Example: "  tradepost wan history lisbon frankfurt --last 72h", Args: want("[SITE]", "[SITE]"), ValidArgsFunction: c.live(named("site", "name")),
+	}
+	cmd.Flags().DurationVar(&last, "last", 24*time.Hour, "how far back")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.client()
+		if err != nil {
+			return err
+		}
+		var ends [2]string
+		copy(ends[:], args)
+		links, err := api.WanHistory(cmd.Context(), ends[0], ends[1], last)
+		if err != nil {
+			return err
+		}
+		return c.printLinks(links)
+	}
+	return cmd
+}
+
+func (c *cli) printLinks(links []wan.Link) error {
+	g := columns("probed", "from", "to", "by", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
+	g.right, g.whole = []int{4, 5, 6, 7, 8, 9}, true
+	end := func(location string, node uint32) string {
+		if node == 0 {
+			return location
+		}
+		return fmt.Sprintf("%s (%d)", location, node)
+	}
+	for _, l := range links {
+		figures, rate := []any{"-", "-", "-", "-"}, "-"
+		if l.Loss < 1 {
+			figures = []any{millisText(l.Min), millisText(l.P50), millisText(l.P95), millisText(l.Jitter)}
+		}
+		if l.Loss < 1 && l.Throughput > 0 {
+			rate = fmt.Sprintf("%.2f Mbit/s", l.Throughput*8/1e6)
+		}
+		g.add(slices.Concat([]any{l.Probed.In(c.now().Location()).Format("Jan _2 15:04:05"), end(l.From, l.FromNode), end(l.To, l.ToNode), l.Source},
+			figures, []any{fmt.Sprintf("%.0f %%", 100*l.Loss), rate, l.Error})...)
+	}
+	return c.print(list(links), g.render)
+}

@@ -1,0 +1,1721 @@
+# For promtool test rules. Written from monitor/testdata/cases.yaml.
+evaluation_interval: 1m
+rule_files:
+    - alerts.yaml
+tests:
+    - input_series:
+        - series: up{job="tradepost",instance="a"}
+          values: 0+0x6
+      interval: 1m
+      name: NodeDown fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeDown",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: up{job="tradepost",instance="a"}
+          values: 0 0 0 1 0 0 0
+      interval: 1m
+      name: NodeDown is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeDown",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="node"}
+          values: 5097600+0x1
+      interval: 1m
+      name: CertificateEnds fires
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="CertificateEnds",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="node"}
+          values: 5270400+0x1
+      interval: 1m
+      name: CertificateEnds is silent
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="CertificateEnds",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="web"}
+          values: 518400+0x61
+      interval: 1m
+      name: CertExpiry fires
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="CertExpiry",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="web"}
+          values: 691200+0x61
+      interval: 1m
+      name: CertExpiry is silent
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="CertExpiry",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="ca"}
+          values: 80000+0x61
+      interval: 1m
+      name: CertExpiryImminent fires
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="CertExpiryImminent",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="ca"}
+          values: 172800+0x61
+      interval: 1m
+      name: CertExpiryImminent is silent
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="CertExpiryImminent",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
+          values: 7200+0x6
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 1000+0x6
+      interval: 1m
+      name: LeaseRunsOut fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
+          values: 7200+0x6
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 5+0x6
+      interval: 1m
+      name: LeaseRunsOut is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
+          values: 500+0x6
+      interval: 1m
+      name: LeaseRunsOut fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_lease_seconds{job="tradepost",instance="a"}
+          values: 700+0x6
+      interval: 1m
+      name: LeaseRunsOut is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="0.5"}
+          values: 0+90x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="1"}
+          values: 0+100x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="+Inf"}
+          values: 0+100x12
+      interval: 1m
+      name: SlowFsync fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SlowFsync",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="0.5"}
+          values: 0+100x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="1"}
+          values: 0+100x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="+Inf"}
+          values: 0+100x12
+      interval: 1m
+      name: SlowFsync is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SlowFsync",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="1"}
+          values: 0+90x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="2.5"}
+          values: 0+100x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="+Inf"}
+          values: 0+100x12
+      interval: 1m
+      name: VerySlowFsync fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="VerySlowFsync",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="1"}
+          values: 0+100x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="2.5"}
+          values: 0+100x12
+        - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="+Inf"}
+          values: 0+100x12
+      interval: 1m
+      name: VerySlowFsync is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="VerySlowFsync",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 40+0x11
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1000+0x11
+      interval: 1m
+      name: StoreFull fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 60+0x11
+        - series: tradepost_store_size_bytes{job="tradepost",instance="a",db="base"}
+          values: 1000+0x11
+      interval: 1m
+      name: StoreFull is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 1000-5x12
+      interval: 1m
+      name: StoreFull fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 1000-3x12
+      interval: 1m
+      name: StoreFull is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="StoreFull",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_oldest_read_tx_seconds{job="tradepost",instance="a",db="base"}
+          values: 1900+0x6
+      interval: 1m
+      name: LongReader fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LongReader",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_oldest_read_tx_seconds{job="tradepost",instance="a",db="base"}
+          values: 1700+0x6
+      interval: 1m
+      name: LongReader is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LongReader",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_protocol_version_active{job="tradepost",instance="a"}
+          values: 5+0x1441
+        - series: tradepost_protocol_version_active{job="tradepost",instance="b"}
+          values: 4+0x1441
+      interval: 1m
+      name: VersionSkew fires
+      promql_expr_test:
+        - eval_time: 1441m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="VersionSkew",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_protocol_version_active{job="tradepost",instance="a"}
+          values: 5+0x1441
+        - series: tradepost_protocol_version_active{job="tradepost",instance="b"}
+          values: 4+0x1400 5+0x40
+      interval: 1m
+      name: VersionSkew is silent
+      promql_expr_test:
+        - eval_time: 1441m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="VersionSkew",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_drained{job="tradepost",instance="a"}
+          values: 1+0x361
+      interval: 1m
+      name: LeftDrained fires
+      promql_expr_test:
+        - eval_time: 361m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LeftDrained",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_drained{job="tradepost",instance="a"}
+          values: 1+0x300 0+0x60
+      interval: 1m
+      name: LeftDrained is silent
+      promql_expr_test:
+        - eval_time: 361m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LeftDrained",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_clock_offset_seconds{job="tradepost",instance="a"}
+          values: -6+0x16
+      interval: 1m
+      name: ClockOff fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ClockOff",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_clock_offset_seconds{job="tradepost",instance="a"}
+          values: 4+0x16
+      interval: 1m
+      name: ClockOff is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ClockOff",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_decisions_panicked_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+      interval: 1m
+      name: DecisionPanicked fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="DecisionPanicked",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_decisions_panicked_total{job="tradepost",instance="a"}
+          values: 1 1 1 1
+      interval: 1m
+      name: DecisionPanicked is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="DecisionPanicked",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 0+0x2
+        - series: tradepost_raft_has_leader{job="tradepost",instance="b"}
+          values: 0+0x2
+      interval: 1m
+      name: NoLeader fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NoLeader",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 0+0x2
+        - series: tradepost_raft_has_leader{job="tradepost",instance="b"}
+          values: 1+0x2
+      interval: 1m
+      name: NoLeader is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NoLeader",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_autopilot_failure_tolerance{job="tradepost",instance="a"}
+          values: 0+0x6
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 0+0x6
+      interval: 1m
+      name: FailureToleranceZero fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FailureToleranceZero",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_autopilot_failure_tolerance{job="tradepost",instance="a"}
+          values: 1+0x6
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 0+0x6
+      interval: 1m
+      name: FailureToleranceZero is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FailureToleranceZero",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_autopilot_failure_tolerance{job="tradepost",instance="a"}
+          values: 0+0x6
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 0+0x6
+      interval: 1m
+      name: FailureToleranceZero fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FailureToleranceZero",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_autopilot_failure_tolerance{job="tradepost",instance="a"}
+          values: 0+0x6
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: _
+      interval: 1m
+      name: FailureToleranceZero is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FailureToleranceZero",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_term{job="tradepost",instance="a"}
+          values: 0+1x12
+      interval: 1m
+      name: LeaderChurn fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LeaderChurn",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_term{job="tradepost",instance="a"}
+          values: 2+0x5 3+0x6
+      interval: 1m
+      name: LeaderChurn is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LeaderChurn",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.25"}
+          values: 0+0x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.5"}
+          values: 0+10x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="+Inf"}
+          values: 0+10x12
+        - series: tradepost_raft_append_rpc_duration_seconds_bucket{job="tradepost",instance="a",peer="node-2",le="0.1"}
+          values: 0+10x12
+        - series: tradepost_raft_append_rpc_duration_seconds_bucket{job="tradepost",instance="a",peer="node-2",le="0.25"}
+          values: 0+10x12
+        - series: tradepost_raft_append_rpc_duration_seconds_bucket{job="tradepost",instance="a",peer="node-2",le="+Inf"}
+          values: 0+10x12
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x12
+      interval: 1m
+      name: SlowCommit fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SlowCommit",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.25"}
+          values: 0+0x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.5"}
+          values: 0+10x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="+Inf"}
+          values: 0+10x12
+        - series: tradepost_raft_append_rpc_duration_seconds_bucket{job="tradepost",instance="a",peer="node-2",le="0.1"}
+          values: 0+0x12
+        - series: tradepost_raft_append_rpc_duration_seconds_bucket{job="tradepost",instance="a",peer="node-2",le="0.25"}
+          values: 0+10x12
+        - series: tradepost_raft_append_rpc_duration_seconds_bucket{job="tradepost",instance="a",peer="node-2",le="+Inf"}
+          values: 0+10x12
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x12
+      interval: 1m
+      name: SlowCommit is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SlowCommit",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.25"}
+          values: 0+0x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.5"}
+          values: 0+10x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="+Inf"}
+          values: 0+10x12
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x12
+      interval: 1m
+      name: SlowCommit fires
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SlowCommit",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.25"}
+          values: 0+10x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="0.5"}
+          values: 0+10x12
+        - series: tradepost_raft_commit_duration_seconds_bucket{job="tradepost",instance="a",le="+Inf"}
+          values: 0+10x12
+        - series: tradepost_raft_is_leader{job="tradepost",instance="a"}
+          values: 1+0x12
+      interval: 1m
+      name: SlowCommit is silent
+      promql_expr_test:
+        - eval_time: 12m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SlowCommit",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 1100+0x11
+      interval: 1m
+      name: FollowerLags fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FollowerLags",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
+          values: 900+0x11
+      interval: 1m
+      name: FollowerLags is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FollowerLags",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_frozen{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 1+0x1
+      interval: 1m
+      name: NodeFrozen fires
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeFrozen",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_node_frozen{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 0+0x1
+      interval: 1m
+      name: NodeFrozen is silent
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeFrozen",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_blocked{job="tradepost",instance="a",reason="fenced"}
+          values: 1+0x6
+      interval: 1m
+      name: NodeTurnedAway fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="NodeTurnedAway",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_blocked{job="tradepost",instance="a",reason="fenced"}
+          values: 0+0x6
+      interval: 1m
+      name: NodeTurnedAway is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="NodeTurnedAway",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 40+0x6
+        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
+          values: 4+0x6
+        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
+          values: 0+0x6
+      interval: 1m
+      name: ReplicaStale fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 40+0x6
+        - series: tradepost_gossip_members{job="tradepost",instance="a",state="alive"}
+          values: 1+0x6
+        - series: tradepost_outbox_depth{job="tradepost",instance="a"}
+          values: 0+0x6
+      interval: 1m
+      name: ReplicaStale is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ReplicaStale",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 1000+0x11
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: _
+      interval: 1m
+      name: ReplicaLags fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ReplicaLags",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 1000+0x11
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 0+0x11
+      interval: 1m
+      name: ReplicaLags is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ReplicaLags",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 4000+0x11
+        - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
+          values: 4000+0x11
+      interval: 1m
+      name: ReplicaSilent fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ReplicaSilent",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
+          values: 4000+0x11
+        - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
+          values: 10+0x11
+      interval: 1m
+      name: ReplicaSilent is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ReplicaSilent",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 400+0x6
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 5+0x6
+      interval: 1m
+      name: OutboxStuck fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OutboxStuck",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 400+0x6
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 400+0x6
+      interval: 1m
+      name: OutboxStuck is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OutboxStuck",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 1000+0x1
+      interval: 1m
+      name: SiteOffline fires
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SiteOffline",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 800+0x1
+      interval: 1m
+      name: SiteOffline is silent
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SiteOffline",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 30000+0x1
+      interval: 1m
+      name: OutboxOld fires
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OutboxOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
+          values: 28000+0x1
+      interval: 1m
+      name: OutboxOld is silent
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OutboxOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_bytes{job="tradepost",instance="a"}
+          values: 0+1000x32
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 1000000+0x32
+      interval: 1m
+      name: OutboxFillsDisk fires
+      promql_expr_test:
+        - eval_time: 32m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="OutboxFillsDisk",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_bytes{job="tradepost",instance="a"}
+          values: 0+500x32
+        - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
+          values: 1000000+0x32
+      interval: 1m
+      name: OutboxFillsDisk is silent
+      promql_expr_test:
+        - eval_time: 32m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="OutboxFillsDisk",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_conflicts_total{job="tradepost",instance="a",rule="conflict"}
+          values: 0+1x200 220+20x99
+      interval: 1m
+      name: ConflictsRising fires
+      promql_expr_test:
+        - eval_time: 300m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ConflictsRising",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_conflicts_total{job="tradepost",instance="a",rule="conflict"}
+          values: 0+20x300
+      interval: 1m
+      name: ConflictsRising is silent
+      promql_expr_test:
+        - eval_time: 300m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ConflictsRising",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_refused_total{job="tradepost",instance="a",reason="forbidden"}
+          values: 0+1x3
+        - series: tradepost_replication_refused_total{job="tradepost",instance="a",reason="timeout"}
+          values: 0+1x3
+      interval: 1m
+      name: PeerRefused fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="PeerRefused",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_refused_total{job="tradepost",instance="a",reason="forbidden"}
+          values: 0+0x3
+        - series: tradepost_replication_refused_total{job="tradepost",instance="a",reason="timeout"}
+          values: 0+1x3
+      interval: 1m
+      name: PeerRefused is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="PeerRefused",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_refused_total{job="tradepost",instance="a",reason="unavailable"}
+          values: 0+90x21
+      interval: 1m
+      name: Overloaded fires
+      promql_expr_test:
+        - eval_time: 21m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="Overloaded",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_refused_total{job="tradepost",instance="a",reason="unavailable"}
+          values: 0+30x21
+      interval: 1m
+      name: Overloaded is silent
+      promql_expr_test:
+        - eval_time: 21m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="Overloaded",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 1+0x3
+      interval: 1m
+      name: MastersDiffer fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="MastersDiffer",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: _
+      interval: 1m
+      name: MastersDiffer is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="MastersDiffer",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: _
+      interval: 1m
+      name: StateDiverged fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="StateDiverged",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+        - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
+          values: 1+0x3
+      interval: 1m
+      name: StateDiverged is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="StateDiverged",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_incurable_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+      interval: 1m
+      name: RepairDoesNotCure fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RepairDoesNotCure",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_incurable_total{job="tradepost",instance="a"}
+          values: 1 1 1 1
+      interval: 1m
+      name: RepairDoesNotCure is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RepairDoesNotCure",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_suspect_age_seconds{job="tradepost",instance="a"}
+          values: 1000+0x6
+      interval: 1m
+      name: StateSuspect fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="StateSuspect",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_state_suspect_age_seconds{job="tradepost",instance="a"}
+          values: 800+0x6
+      interval: 1m
+      name: StateSuspect is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="StateSuspect",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_damage_total{job="tradepost",instance="a",db="base"}
+          values: 0 0 1 1
+      interval: 1m
+      name: DamageFound fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="DamageFound",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_damage_total{job="tradepost",instance="a",db="base"}
+          values: 1 1 1 1
+      interval: 1m
+      name: DamageFound is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="DamageFound",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_sync_failures_total{job="tradepost",instance="a",db="base"}
+          values: 0 0 1 1
+      interval: 1m
+      name: SyncFailed fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SyncFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_sync_failures_total{job="tradepost",instance="a",db="base"}
+          values: 1 1 1 1
+      interval: 1m
+      name: SyncFailed is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SyncFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_in_doubt{job="tradepost",instance="a",db="base"}
+          values: 1+0x1
+      interval: 1m
+      name: SyncFailed fires
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="SyncFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_store_in_doubt{job="tradepost",instance="a",db="base"}
+          values: 0+0x1
+      interval: 1m
+      name: SyncFailed is silent
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="SyncFailed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_scrub_round_timestamp_seconds{job="tradepost",instance="a",db="base"}
+          values: -345600+0x61
+      interval: 1m
+      name: ScrubOld fires
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ScrubOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_scrub_round_timestamp_seconds{job="tradepost",instance="a",db="base"}
+          values: -172800+0x61
+      interval: 1m
+      name: ScrubOld is silent
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ScrubOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_timestamp_seconds{job="tradepost",instance="a"}
+          values: -172800+0x16
+      interval: 1m
+      name: BackupOld fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="BackupOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_timestamp_seconds{job="tradepost",instance="a"}
+          values: -86400+0x16
+      interval: 1m
+      name: BackupOld is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="BackupOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
+          values: -8000+0x16
+        - series: tradepost_backup_interval_seconds{job="tradepost",instance="a",target="s3"}
+          values: 3600+0x16
+      interval: 1m
+      name: BackupMissed fires
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="BackupMissed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
+          values: -4000+0x16
+        - series: tradepost_backup_interval_seconds{job="tradepost",instance="a",target="s3"}
+          values: 3600+0x16
+      interval: 1m
+      name: BackupMissed is silent
+      promql_expr_test:
+        - eval_time: 16m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="BackupMissed",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_drill_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
+          values: -3110400+0x61
+      interval: 1m
+      name: DrillOld fires
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="DrillOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_backup_drill_last_success_timestamp_seconds{job="tradepost",instance="a",target="s3"}
+          values: -2937600+0x61
+      interval: 1m
+      name: DrillOld is silent
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="DrillOld",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_moving{job="tradepost",instance="a"}
+          values: 1+0x31
+      interval: 1m
+      name: RestoreRunning fires
+      promql_expr_test:
+        - eval_time: 31m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RestoreRunning",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_moving{job="tradepost",instance="a"}
+          values: 1+0x20 0+0x10
+      interval: 1m
+      name: RestoreRunning is silent
+      promql_expr_test:
+        - eval_time: 31m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RestoreRunning",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_restore_lost_edits_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+      interval: 1m
+      name: RestoreLostEdits fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RestoreLostEdits",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_restore_lost_edits_total{job="tradepost",instance="a"}
+          values: 1 1 1 1
+      interval: 1m
+      name: RestoreLostEdits is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RestoreLostEdits",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 70+0x6
+        - series: tradepost_relay_sessions{job="tradepost",instance="a"}
+          values: 2+0x6
+      interval: 1m
+      name: RelayLags fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RelayLags",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
+          values: 70+0x6
+        - series: tradepost_relay_sessions{job="tradepost",instance="a"}
+          values: 0+0x6
+      interval: 1m
+      name: RelayLags is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RelayLags",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_relay_trouble{job="tradepost",instance="a"}
+          values: 1+0x11
+      interval: 1m
+      name: RelayServesNobody fires
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="RelayServesNobody",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_relay_trouble{job="tradepost",instance="a"}
+          values: 0+0x11
+      interval: 1m
+      name: RelayServesNobody is silent
+      promql_expr_test:
+        - eval_time: 11m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="RelayServesNobody",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_upstream_changes_total{job="tradepost",instance="a",reason="nearer"}
+          values: 0+1x6
+      interval: 1m
+      name: UpstreamFlaps fires
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="UpstreamFlaps",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_upstream_changes_total{job="tradepost",instance="a",reason="nearer"}
+          values: 0 1 1 2 2 2 2
+      interval: 1m
+      name: UpstreamFlaps is silent
+      promql_expr_test:
+        - eval_time: 6m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="UpstreamFlaps",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 11+0x29 14+0x29
+        - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x29 60+0x29 70+0x29 80+0x29
+      interval: 1m
+      name: PeerRTTShift fires
+      promql_expr_test:
+        - eval_time: 235m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 9+0x29 12+0x29
+        - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x29 60+0x29 70+0x29 80+0x29
+      interval: 1m
+      name: PeerRTTShift is silent
+      promql_expr_test:
+        - eval_time: 235m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 1+0x29 2+0x29 3+0x29 4+0x29 7+0x119
+        - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119
+      interval: 1m
+      name: PeerRTTShift fires
+      promql_expr_test:
+        - eval_time: 235m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_rtt_seconds_sum{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 3+0x29 6+0x29 9+0x29 12+0x29 15+0x119
+        - series: tradepost_wan_rtt_seconds_count{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119
+      interval: 1m
+      name: PeerRTTShift is silent
+      promql_expr_test:
+        - eval_time: 235m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="PeerRTTShift",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 0.1+0x121
+      interval: 1m
+      name: LineLosesPackets fires
+      promql_expr_test:
+        - eval_time: 121m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 0.02+0x121
+      interval: 1m
+      name: LineLosesPackets is silent
+      promql_expr_test:
+        - eval_time: 121m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 0.9+0x121
+      interval: 1m
+      name: LineLosesPackets fires
+      promql_expr_test:
+        - eval_time: 121m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
+          values: 1+0x121
+      interval: 1m
+      name: LineLosesPackets is silent
+      promql_expr_test:
+        - eval_time: 121m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_placement_paused{job="tradepost",instance="a"}
+          values: 1+0x31
+      interval: 1m
+      name: ApplyPaused fires
+      promql_expr_test:
+        - eval_time: 31m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ApplyPaused",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_placement_paused{job="tradepost",instance="a"}
+          values: 1+0x20 0+0x10
+      interval: 1m
+      name: ApplyPaused is silent
+      promql_expr_test:
+        - eval_time: 31m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ApplyPaused",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_placement_layout_drift{job="tradepost",instance="a"}
+          values: 1+0x361
+      interval: 1m
+      name: LayoutDrift fires
+      promql_expr_test:
+        - eval_time: 361m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LayoutDrift",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_placement_layout_drift{job="tradepost",instance="a"}
+          values: 1+0x300 0+0x60
+      interval: 1m
+      name: LayoutDrift is silent
+      promql_expr_test:
+        - eval_time: 361m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LayoutDrift",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_placement_measured_latency_seconds{job="tradepost",instance="a",role="application",percentile="95"}
+          values: 0.1+0x61
+        - series: tradepost_placement_predicted_latency_seconds{job="tradepost",instance="a",role="application",percentile="95"}
+          values: 0.04+0x61
+      interval: 1m
+      name: PlanMissesLatency fires
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="PlanMissesLatency",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_placement_measured_latency_seconds{job="tradepost",instance="a",role="application",percentile="95"}
+          values: 0.06+0x61
+        - series: tradepost_placement_predicted_latency_seconds{job="tradepost",instance="a",role="application",percentile="95"}
+          values: 0.04+0x61
+      interval: 1m
+      name: PlanMissesLatency is silent
+      promql_expr_test:
+        - eval_time: 61m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="PlanMissesLatency",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_late_seconds{job="tradepost",instance="a"}
+          values: 20+0x2
+      interval: 1m
+      name: AuditBroken fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_late_seconds{job="tradepost",instance="a"}
+          values: 1+0x2
+      interval: 1m
+      name: AuditBroken is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_append_failures_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+      interval: 1m
+      name: AuditBroken fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_append_failures_total{job="tradepost",instance="a"}
+          values: 1 1 1 1
+      interval: 1m
+      name: AuditBroken is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_checkpoint_age_seconds{job="tradepost",instance="a"}
+          values: 700+0x2
+      interval: 1m
+      name: AuditBroken fires
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_checkpoint_age_seconds{job="tradepost",instance="a"}
+          values: 0 9000 0
+      interval: 1m
+      name: AuditBroken is silent
+      promql_expr_test:
+        - eval_time: 2m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AuditBroken",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_damaged{job="tradepost",instance="a"}
+          values: 1+0x1
+      interval: 1m
+      name: AuditDamaged fires
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AuditDamaged",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_damaged{job="tradepost",instance="a"}
+          values: 0+0x1
+      interval: 1m
+      name: AuditDamaged is silent
+      promql_expr_test:
+        - eval_time: 1m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AuditDamaged",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_leases_refused_total{job="tradepost",instance="a",code="auth/lease_invalid"}
+          values: 0 0 1 1
+      interval: 1m
+      name: LeaseRefused fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LeaseRefused",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_leases_refused_total{job="tradepost",instance="a",code="auth/lease_invalid"}
+          values: 1 1 1 1
+      interval: 1m
+      name: LeaseRefused is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LeaseRefused",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="block"}
+          values: 0+1x3
+        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="alert"}
+          values: 0+1x3
+      interval: 1m
+      name: InsiderHeldUp fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="InsiderHeldUp",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="block"}
+          values: 0+0x3
+        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="alert"}
+          values: 0+1x3
+      interval: 1m
+      name: InsiderHeldUp is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="InsiderHeldUp",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_bulk_read_blocked_total{job="tradepost",instance="a",actor_kind="user"}
+          values: 0+10x3
+      interval: 1m
+      name: BulkRead fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="BulkRead",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_bulk_read_blocked_total{job="tradepost",instance="a",actor_kind="user"}
+          values: 0+1x3
+      interval: 1m
+      name: BulkRead is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="BulkRead",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_witness_failures_total{job="tradepost",instance="a"}
+          values: 0 0 1 1
+      interval: 1m
+      name: AuditContradicted fires
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AuditContradicted",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_audit_witness_failures_total{job="tradepost",instance="a"}
+          values: 1 1 1 1
+      interval: 1m
+      name: AuditContradicted is silent
+      promql_expr_test:
+        - eval_time: 3m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AuditContradicted",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="unauthorized"}
+          values: 0+30x5
+        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="in"}
+          values: 0+100x5
+      interval: 1m
+      name: PasswordGuessing fires
+      promql_expr_test:
+        - eval_time: 5m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="PasswordGuessing",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="unauthorized"}
+          values: 0+3x5
+        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="in"}
+          values: 0+100x5
+      interval: 1m
+      name: PasswordGuessing is silent
+      promql_expr_test:
+        - eval_time: 5m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="PasswordGuessing",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+1000x10
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+20x10
+      interval: 1m
+      name: AvailabilityBurnsFast fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+1000x10
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+5x10
+      interval: 1m
+      name: AvailabilityBurnsFast is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+50x10
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+10x10
+      interval: 1m
+      name: AvailabilityBurnsFast fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+5x10
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+1x10
+      interval: 1m
+      name: AvailabilityBurnsFast is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+1000x50
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+8x50
+      interval: 1m
+      name: AvailabilityBurnsFast fires
+      promql_expr_test:
+        - eval_time: 50m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+1000x50
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+500x10 5000+0x39
+      interval: 1m
+      name: AvailabilityBurnsFast is silent
+      promql_expr_test:
+        - eval_time: 50m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+1000x62
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+2x62
+      interval: 1m
+      name: AvailabilityBurnsSlowly fires
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="AvailabilityBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
+          values: 0+1000x62
+        - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
+          values: 0+0.5x62
+      interval: 1m
+      name: AvailabilityBurnsSlowly is silent
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="AvailabilityBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
+          values: 0+800x10
+        - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
+          values: 0+1000x10
+      interval: 1m
+      name: LatencyBurnsFast fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LatencyBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
+          values: 0+950x10
+        - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
+          values: 0+1000x10
+      interval: 1m
+      name: LatencyBurnsFast is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LatencyBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
+          values: 0+980x62
+        - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
+          values: 0+1000x62
+      interval: 1m
+      name: LatencyBurnsSlowly fires
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="LatencyBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
+          values: 0+995x62
+        - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
+          values: 0+1000x62
+      interval: 1m
+      name: LatencyBurnsSlowly is silent
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="LatencyBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15"}
+          values: 0+800x10
+        - series: tradepost_read_staleness_seconds_count{job="tradepost",instance="a",consistency="bounded"}
+          values: 0+1000x10
+        - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
+          values: 0+1x10
+      interval: 1m
+      name: FreshnessBurnsFast fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FreshnessBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15"}
+          values: 0+950x10
+        - series: tradepost_read_staleness_seconds_count{job="tradepost",instance="a",consistency="bounded"}
+          values: 0+1000x10
+        - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
+          values: 0+1x10
+      interval: 1m
+      name: FreshnessBurnsFast is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FreshnessBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15.0"}
+          values: 0+980x62
+        - series: tradepost_read_staleness_seconds_count{job="tradepost",instance="a",consistency="bounded"}
+          values: 0+1000x62
+        - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
+          values: 0+1x62
+      interval: 1m
+      name: FreshnessBurnsSlowly fires
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="FreshnessBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15.0"}
+          values: 0+995x62
+        - series: tradepost_read_staleness_seconds_count{job="tradepost",instance="a",consistency="bounded"}
+          values: 0+1000x62
+        - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
+          values: 0+1x62
+      interval: 1m
+      name: FreshnessBurnsSlowly is silent
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="FreshnessBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10"}
+          values: 0+800x10
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+          values: 0+1000x10
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+          values: 0+1000x10
+      interval: 1m
+      name: ShippingBurnsFast fires
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ShippingBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10"}
+          values: 0+950x10
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+          values: 0+1000x10
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+          values: 0+1000x10
+      interval: 1m
+      name: ShippingBurnsFast is silent
+      promql_expr_test:
+        - eval_time: 10m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ShippingBurnsFast",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10.0"}
+          values: 0+980x62
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+          values: 0+1000x62
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+          values: 0+1000x62
+      interval: 1m
+      name: ShippingBurnsSlowly fires
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 1
+          expr: count(ALERTS{alertname="ShippingBurnsSlowly",alertstate="firing"}) or vector(0)
+    - input_series:
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10.0"}
+          values: 0+995x62
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+          values: 0+1000x62
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+          values: 0+1000x62
+      interval: 1m
+      name: ShippingBurnsSlowly is silent
+      promql_expr_test:
+        - eval_time: 62m
+          exp_samples:
+            - value: 0
+          expr: count(ALERTS{alertname="ShippingBurnsSlowly",alertstate="firing"}) or vector(0)

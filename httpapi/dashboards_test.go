@@ -1,0 +1,81 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A report is judged when it is saved, and then stands on a dashboard with what it gives.
+func TestDashboard(t *testing.T) {
+	s := newSite(t, nil)
+	acme := s.mustCreate(t, "account", Fields{"name": "Acme", "industry": "Mining"}).Item.ID
+	now := s.now
+	month := time.Date(now.Year(), now.Month(), 1, 0, 0, 0, 0, time.UTC)
+	for day, amount := range map[time.Time]string{month: "100 EUR", month.AddDate(0, 0, -1): "30 EUR", month.AddDate(-1, 0, 0): "7 EUR"} {
+		s.mustCreate(t, "opportunity", Fields{"name": "x", "account": acme, "amount": amount, "close_date": day.Format(time.DateOnly)})
+	}
+	for body, item := range map[string]string{
+		`{"name":"a","entity":"opportunty"}`:                                       "opportunty",
+		`{"name":"a","entity":"opportunity","measure":"sum(amont)"}`:               "measure 1:5",
+		`{"name":"a","entity":"opportunity","group":"stag"}`:                       "group 1:1",
+		`{"name":"a","entity":"opportunity","filter":"name == "}`:                  "filter 1:8",
+		`{"name":"a","entity":"opportunity","sort":"total"}`:                       "sort 1:1",
+		`{"name":"a","entity":"opportunity","period":"close_date:this_fortnight"}`: "period 1:12",
+	} {
+		_, err := s.client.edit(t.Context(), request{method: "POST", path: path("saved_report"), body: json.RawMessage(body)})
+		if e := personal(err); e.Item != item {
+			t.Errorf("%s: %v, want an error at %q", body, err, item)
+		}
+	}
+	report := SavedReport{Name: "Closing", Entity: "opportunity", Measure: "sum(amount) as amount", Filter: `account.industry == "Mining"`, Period: "close_date:this_month", Shown: "number"}
+	_, err := s.client.SaveReport(t.Context(), report, 0)
+	must(t, err)
+	saved, err := s.client.SavedReports(t.Context())
+	must(t, err)
+	if len(saved) != 1 || saved[0].Period != report.Period || saved[0].By != "ana" {
+		t.Fatalf("the saved reports are %+v", saved)
+	}
+	page := s.mustCreate(t, "dashboard", Fields{"name": "Mine"}).Item.ID
+	for place, width := range []int{2, 1} {
+		s.mustCreate(t, "dashboard_card", Fields{"dashboard": page, "report": saved[0].ID, "place": 2 - place, "width": width})
+	}
+	var got struct {
+		Cards []struct {
+			Width   int
+			Report  SavedReport
+			Result  ReportText
+			Problem *Problem
+		}
+	}
+	show := func() {
+		t.Helper()
+		got.Cards = nil
+		_, err = s.client.do(t.Context(), request{method: "GET", path: path("dashboards", page)}, &got)
+		must(t, err)
+	}
+	show()
+	if len(got.Cards) != 2 || got.Cards[0].Width != 1 || got.Cards[1].Report.Name != "Closing" {
+		t.Fatalf("the dashboard shows %+v", got)
+	}
+	result := got.Cards[0].Result
+	if now, before := string(result.Totals[1]), string(result.Before[1]); now != `{"amount":"100.00","currency":"EUR"}` || before != `{"amount":"30.00","currency":"EUR"}` {
+		t.Errorf("this month %s closes, the month before %s", now, before)
+	}
+	found, _, err := s.client.Page(t.Context(), "opportunity", Query{Filter: result.Filter})
+	must(t, err)
+	if len(found.Items) != 1 {
+		t.Errorf("the report's filter %s lists %d records, want the one that it counts", result.Filter, len(found.Items))
+	}
+	if _, err := s.client.Delete(t.Context(), "saved_report", saved[0].ID, "", 0); err != nil {
+		t.Fatal(err)
+	}
+	if show(); len(got.Cards) != 0 {
+		t.Errorf("a report that was deleted has %d cards", len(got.Cards))
+	}
+	if _, err := s.client.do(t.Context(), request{method: "GET", path: path("dashboards", acme)}, &got); crm.CodeOf(err) != crm.CodeNotFound {
+		t.Errorf("a dashboard that there is not: %v", err)
+	}
+}

@@ -1,0 +1,146 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// A file comes in pieces, goes on after a break, is seen only when it is whole, and runs nowhere.
+func TestFiles(t *testing.T) {
+	s := newSite(t, func(c *Config) { c.MaxFile = 1 << 20 })
+	account := s.mustCreate(t, "account", Fields{"name": "Harbour"}).Item.ID
+	content := []byte("<script>alert(1)</script>" + strings.Repeat("tide ", 30_000))
+	head := FileHead{Name: "Größe \"1\".html", Size: int64(len(content)), ModifiedAt: noon}
+
+	var begun Stored
+	post := request{method: "POST", path: path("account", account, "files"), body: head}
+	_, err := s.client.do(t.Context(), post, &begun)
+	must(t, err)
+	put := func(at int, b []byte) (out Stored) {
+		t.Helper()
+		_, err := s.client.do(t.Context(), request{method: "PUT", path: path("file", begun.ID, "content"), query: map[string][]string{"at": {fmt.Sprint(at)}}, body: bytes.NewReader(b)}, &out)
+		must(t, err)
+		return out
+	}
+	if got := put(0, content[:catalog.PartSize+100]); got.At != catalog.PartSize || got.Done {
+		t.Errorf("after a part and a bit: %+v", got)
+	}
+	if got := put(7, content); got.At != catalog.PartSize {
+		t.Errorf("bytes from elsewhere were taken: %+v", got)
+	}
+	if files, err := s.client.Files(t.Context(), "account", account); err != nil || len(files) != 0 {
+		t.Errorf("half a file is shown: %v, %v", files, err)
+	}
+	done, err := s.client.Attach(t.Context(), "account", account, head, bytes.NewReader(content))
+	must(t, err)
+	if done.ID != begun.ID || !done.Done || done.At != head.Size {
+		t.Errorf("went on with %+v, want all of %s", done, begun.ID)
+	}
+
+	files, err := s.client.Files(t.Context(), "account", account)
+	must(t, err)
+	if len(files) != 1 || files[0].Type != "text/html" || files[0].Name != head.Name || files[0].AttachedBy != "ana" {
+		t.Fatalf("files: %+v", files)
+	}
+	resp, err := s.client.open(t.Context(), request{method: "GET", path: path("file", done.ID, "content")})
+	must(t, err)
+	defer resp.Body.Close()
+	for name, want := range map[string]string{"Content-Type": "application/octet-stream", "Content-Security-Policy": sandbox, "X-Content-Type-Options": "nosniff", "Content-Disposition": "attachment; filename*=utf-8''Gr%C3%B6%C3%9Fe%20%221%22.html"} {
+		if got := resp.Header.Get(name); got != want {
+			t.Errorf("%s: %q, want %q", name, got, want)
+		}
+	}
+	var got bytes.Buffer
+	if _, err := got.ReadFrom(resp.Body); err != nil || !bytes.Equal(got.Bytes(), content) {
+		t.Errorf("%d bytes came back of %d: %v", got.Len(), len(content), err)
+	}
+
+	_, err = s.client.Attach(t.Context(), "account", account, FileHead{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
+	if err == nil || !strings.Contains(err.Error(), "1048576") {
+		t.Errorf("too long a file: %v", err)
+	}
+}
+
+// Half of one file and half of another never become one.
+func TestFiles_GoOnOnlyWithTheSame(t *testing.T) {
+	s := newSite(t, nil)
+	account := s.mustCreate(t, "account", Fields{"name": "Harbour"}).Item.ID
+	begin := func(head map[string]any) string {
+		t.Helper()
+		var out Stored
+		_, err := s.client.do(t.Context(), request{method: "POST", path: path("account", account, "files"), body: head}, &out)
+		must(t, err)
+		return out.ID
+	}
+	bare := map[string]any{"name": "plan.txt", "size": 100_000}
+	if first := begin(bare); begin(bare) == first {
+		t.Error("a file of which nobody knows when it was changed goes on with another one")
+	}
+	dated := map[string]any{"name": "plan.txt", "size": 100_000, "modified_at": noon}
+	if first := begin(dated); begin(dated) != first {
+		t.Error("the same file begins anew")
+	}
+}
+
+// Who sees a record sees its files, and who edits it adds some. Customers see none.
+func TestFiles_FollowTheirRecord(t *testing.T) {
+	m := newRightsSite(t)
+	m.do(t, "system", "POST", "/api/v1/right", `{"role":"sole","entity":"*","read":"own","create":"own","edit":"own","delete":"own","export":"none","reveal":"none"}`, 201)
+	for _, role := range []string{"sole", "auditor"} {
+		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":%q,"roles":[%q],"site":"lisbon"}`, role, role+"@example.com", role), 201)
+	}
+	made := func(actor, path, body string) string {
+		t.Helper()
+		var out Written
+		must(t, json.Unmarshal([]byte(m.do(t, actor, "POST", path, body, 201)), &out))
+		var record struct{ ID string }
+		must(t, json.Unmarshal(out.Record, &record))
+		return record.ID
+	}
+	his := made("sole@example.com", "/api/v1/account", `{"name":"His","territory":"lis"}`)
+	others := made("system", "/api/v1/account", `{"name":"Others"}`)
+	attach := func(actor, account string, want int) (out Stored) {
+		t.Helper()
+		json.Unmarshal([]byte(m.do(t, actor, "POST", "/api/v1/account/"+account+"/files", `{"name":"a.txt","size":5}`, want)), &out)
+		return out
+	}
+	file := attach("sole@example.com", his, 201)
+	attach("auditor@example.com", his, 403)
+	attach("sole@example.com", others, 404)
+	hidden := attach("system", others, 201)
+	for actor, id := range map[string]string{"sole@example.com": file.ID, "system": hidden.ID} {
+		if got := m.do(t, actor, "PUT", "/api/v1/file/"+id+"/content?at=0", "bytes", 200); !strings.Contains(got, `"done":true`) {
+			t.Errorf("%s: %s", actor, got)
+		}
+	}
+	id, err := crm.ParseRecordID(hidden.ID)
+	must(t, err)
+	for _, look := range []struct {
+		actor, path string
+		want        int
+	}{
+		{"auditor@example.com", "/api/v1/file/" + file.ID + "/content", 200}, {"sole@example.com", "/api/v1/file/" + file.ID + "/content", 200},
+		{"sole@example.com", "/api/v1/file/" + hidden.ID + "/content", 404}, {"sole@example.com", "/api/v1/file/" + hidden.ID, 404},
+		{"sole@example.com", "/api/v1/account/" + others + "/files", 404}, {"sole@example.com", "/api/v1/file_part/" + catalog.PartID(id, 0).String(), 404},
+	} {
+		if status, answer := m.ask(look.actor, http.MethodGet, look.path, ""); status != look.want {
+			t.Errorf("%s %s: %d %s, want %d", look.actor, look.path, status, answer, look.want)
+		}
+	}
+	if _, list := m.ask("sole@example.com", "GET", "/api/v1/file", ""); strings.Contains(list, hidden.ID) || !strings.Contains(list, file.ID) {
+		t.Errorf("the list of files: %s", list)
+	}
+	if status, _ := m.ask("auditor@example.com", "DELETE", "/api/v1/file/"+file.ID, ""); status != 403 {
+		t.Errorf("who may not edit the account deletes its file: %d", status)
+	}
+	m.do(t, "sole@example.com", "DELETE", "/api/v1/file/"+file.ID, "", 200)
+	m.do(t, "sole@example.com", "POST", "/api/v1/file/"+file.ID+"/restore", "", 200)
+	m.do(t, "sole@example.com", "GET", "/api/v1/file/"+file.ID+"/content", "", 200)
+}

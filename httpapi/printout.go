@@ -1,0 +1,126 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/reportfile"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/web"
+)
+
+// A printout is what goes into one file: a report, or the cards of a dashboard.
+type printout struct {
+	title   string
+	page    string // its path in the app
+	parts   []printoutPart
+	sources []*crm.Record // which say what it shows
+}
+
+// A printoutPart is one table. Without a title it goes by that of the printout.
+type printoutPart struct {
+	title string
+	asked Summary
+}
+
+// A printoutFinder reads what is to be printed, in the state of the records that is then counted.
+type printoutFinder func(*store.Reader, *web.Texts) (printout, error)
+
+func reportPrintout(rd *store.Reader, id crm.RecordID, texts *web.Texts) (printout, error) {
+	e, rec, err := liveRecord(rd, "saved_report", id)
+	if err != nil {
+		return printout{}, err
+	}
+	v := savedReport(e, rec)
+	return printout{title: stockName(v.Name, v.By, texts), page: "/app/reports/" + v.ID, parts: []printoutPart{{asked: v.Summary()}}, sources: []*crm.Record{rec}}, nil
+}
+
+func dashboardPrintout(rd *store.Reader, id crm.RecordID, texts *web.Texts) (printout, error) {
+	e, rec, err := liveRecord(rd, "dashboard", id)
+	if err != nil {
+		return printout{}, err
+	}
+	d := dashboardText(e, rec)
+	out := printout{title: stockName(d.Name, d.By, texts), page: "/app/dashboards/" + d.ID}
+	cards, err := cardsOf(rd, rec.ID)
+	for _, c := range cards {
+		out.parts = append(out.parts, printoutPart{stockName(c.Report.Name, c.Report.By, texts), c.Report.Summary()})
+		out.sources = append(out.sources, c.sources...)
+	}
+	return out, err
+}
+
+// stockName translates the names of what a cluster begins with, and none that people gave.
+func stockName(name, by string, texts *web.Texts) string {
+	if by == "cluster" {
+		return texts.Say(name)
+	}
+	return name
+}
+
+// printed returns a printout and its file, as the actor may have it.
+func (s *Server) printed(ctx context.Context, actor string, find printoutFinder, format string, texts *web.Texts) (printout, []byte, error) {
+	var p printout
+	var zone *time.Location
+	var sheets []*reportfile.Sheet
+	f, err := s.readAs(ctx, actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
+		if p, err = find(rd, texts); err != nil {
+			return err
+		}
+		if zone, err = zoneOf(rd, actor); err != nil {
+			return err
+		}
+		sheets, err = s.sheets(ctx, rd, actor, p.parts, texts)
+		return err
+	})
+	if err != nil {
+		return p, nil, err
+	}
+	file := reportfile.File{Title: p.title, Foot: reportfile.Foot(f.Rev, f.AsOf.In(zone), texts), Sheets: sheets}
+	write := file.CSV
+	if format == formatPDF {
+		write = file.PDF
+	}
+	var out bytes.Buffer
+	err = write(&out)
+	return p, out.Bytes(), err
+}
+
+// sheets has the reason in place of a part that cannot be given. It is an error if none can.
+func (s *Server) sheets(ctx context.Context, rd *store.Reader, actor string, parts []printoutPart, texts *web.Texts) ([]*reportfile.Sheet, error) {
+	var out []*reportfile.Sheet
+	missing := 0
+	for _, part := range parts {
+		sheet, err := s.sheet(ctx, rd, actor, part, texts)
+		if err != nil {
+			if missing++; missing == len(parts) || ctx.Err() != nil {
+				return nil, err
+			}
+			sheet = reportfile.Missing(part.title, problemOf(err).Detail)
+		}
+		out = append(out, sheet)
+	}
+	return out, nil
+}
+
+func (s *Server) sheet(ctx context.Context, rd *store.Reader, actor string, part printoutPart, texts *web.Texts) (*reportfile.Sheet, error) {
+	e, err := entityOf(rd.Schema(), part.asked.Entity)
+	if err != nil {
+		return nil, err
+	}
+	if may, err := rd.To(access.Export); err != nil {
+		return nil, err
+	} else if may.Schema().Entity(e.Name) == nil {
+		return nil, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you write these records into a file; ask who may, or an administrator"}
+	}
+	done, err := s.summarise(ctx, rd, actor, part.asked)
+	if err != nil {
+		return nil, err
+	}
+	v := &view{rd: rd, titles: map[crm.RecordID]string{}}
+	sheet := reportfile.New(part.title, done.def, done.Result, texts, v.title)
+	return sheet, v.err
+}

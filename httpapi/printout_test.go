@@ -1,0 +1,45 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// make creates a record as the actor and returns its id.
+func (m *matrix) make(t *testing.T, actor, entity, format string, args ...any) string {
+	t.Helper()
+	var made struct{ Record struct{ ID string } }
+	must(t, json.Unmarshal([]byte(m.do(t, actor, "POST", "/api/v1/"+entity, fmt.Sprintf(format, args...), 201)), &made))
+	return made.Record.ID
+}
+
+// The file of a dashboard has its cards in their order, and of each only what may be exported.
+func TestDashboardFile(t *testing.T) {
+	const ana, rui = "ana@example.com", "rui@example.com"
+	m := newRightsSite(t)
+	m.make(t, "system", "right", `{"role":"analyst","entity":"*","read":"all"}`)
+	m.make(t, "system", "right", `{"role":"analyst","entity":"lead","read":"all","export":"all"}`)
+	m.make(t, "system", "user", `{"name":"Ana","email":%q,"roles":["admin"],"site":"lisbon"}`, ana)
+	m.make(t, "system", "user", `{"name":"Rui","email":%q,"roles":["analyst"],"site":"lisbon"}`, rui)
+	m.make(t, "system", "account", `{"name":"Acme","territory":"lis"}`)
+	board := m.make(t, ana, "dashboard", `{"name":"Monday"}`)
+	file := "/api/v1/dashboards/" + board + "/file?format=csv"
+	place := func(at int, report string) {
+		m.make(t, ana, "dashboard_card", `{"dashboard":%q,"place":%d,"report":%q}`, board, at, m.make(t, ana, "saved_report", `{%s,"measure":"count","shared":true}`, report))
+	}
+	place(2, `"name":"=Accounts","entity":"account","group":"name"`)
+	m.do(t, rui, "GET", file, "", 404)
+	m.do(t, ana, "PATCH", "/api/v1/dashboard/"+board, `{"shared":true}`, 200)
+	m.do(t, rui, "GET", file, "", 403)
+
+	place(1, `"name":"Leads","entity":"lead"`)
+	const leads = "\ufeffLeads\nNumber\n0\n\n'=Accounts\n"
+	if got := m.do(t, ana, "GET", file, "", 200); !strings.HasPrefix(got, leads+"Name,Number\nAcme,1\n\"As of") {
+		t.Errorf("who may export all gets\n%s", got)
+	}
+	if got := m.do(t, rui, "GET", file, "", 200); !strings.HasPrefix(got, leads) || strings.Contains(got, "Acme") || !strings.Contains(got, "your role does not let you") {
+		t.Errorf("who may export only leads gets\n%s", got)
+	}
+}

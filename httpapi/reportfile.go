@@ -1,0 +1,95 @@
+package httpapi
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/tradepost-crm/tradepost/datafile"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/web"
+)
+
+// formatPDF is a format of reports beside CSV.
+const formatPDF = "pdf"
+
+var reportTypes = map[string]string{formatPDF: "application/pdf", datafile.CSV: mediaTypes[datafile.CSV]}
+
+// reportFile answers GET /api/v1/reports/file?format=&title=&language= and the parameters of a report with a
+// file: for who may write the records that are counted into one.
+func (s *Server) reportFile(w http.ResponseWriter, r *http.Request, caller Caller) error {
+	q, err := readParams(r, append([]string{"format", "title", "language"}, reportParams...)...)
+	if err != nil {
+		return err
+	}
+	asked, err := summaryOf(q)
+	if err != nil {
+		return err
+	}
+	return s.sendFile(w, r, caller, q, func(*store.Reader, *web.Texts) (printout, error) {
+		return printout{title: q.text("title"), parts: []printoutPart{{asked: asked}}}, nil
+	})
+}
+
+// dashboardFile answers GET /api/v1/dashboards/{id}/file?format=&language= with a file of all its cards.
+func (s *Server) dashboardFile(w http.ResponseWriter, r *http.Request, caller Caller) error {
+	q, err := readParams(r, "format", "language")
+	if err != nil {
+		return err
+	}
+	id, err := pathID(r)
+	if err != nil {
+		return err
+	}
+	return s.sendFile(w, r, caller, q, func(rd *store.Reader, texts *web.Texts) (printout, error) {
+		return dashboardPrintout(rd, id, texts)
+	})
+}
+
+// sendFile answers with a printout, in the format and the language that q names.
+func (s *Server) sendFile(w http.ResponseWriter, r *http.Request, caller Caller, q params, find printoutFinder) error {
+	format := q.text("format")
+	if reportTypes[format] == "" {
+		return invalid("format", "%q is not csv or pdf", short(format))
+	}
+	return caller.while(r.Context(), func(ctx context.Context) error {
+		_, b, err := s.printed(ctx, caller.Actor, find, format, web.In(languages(r, q.text("language"))...))
+		if err != nil {
+			return err
+		}
+		w.Header().Set("Content-Type", reportTypes[format])
+		w.WriteHeader(http.StatusOK)
+		_, err = w.Write(b)
+		return err
+	})
+}
+
+// ReportFile writes a report into w as a file: csv or pdf.
+func (c *Client) ReportFile(ctx context.Context, v SavedReport, format, language string, w io.Writer) error {
+	q := v.Summary().query()
+	q.Del("expand")
+	for name, text := range map[string]string{"format": format, "title": v.Name, "language": language} {
+		set(q, name, text)
+	}
+	resp, err := c.patient().open(ctx, request{method: "GET", path: path("reports", "file"), query: q})
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	_, err = io.Copy(w, resp.Body)
+	return err
+}
+
+// query returns the parameters of a report.
+func (s Summary) query() url.Values {
+	q := url.Values{"entity": {s.Entity}}
+	for name, text := range map[string]string{"group": s.Group, "measure": s.Measure, "filter": s.Filter, "sort": s.Sort, "currency": s.Currency, "rate_date": s.RateDate, "period": s.Period} {
+		set(q, name, text)
+	}
+	setLimit(q, s.Limit)
+	if s.Titles {
+		q.Set("expand", "*")
+	}
+	return q
+}

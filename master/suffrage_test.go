@@ -1,0 +1,124 @@
+package master
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/upgrade"
+)
+
+// health waits until a follower hears from the leader that ok holds.
+func (r *rig) health(what string, ok func(autopilot.State) bool) (s autopilot.State) {
+	r.t.Helper()
+	r.waitFor(what, func() bool {
+		own, err := r.leader().OwnHealth(r.t.Context())
+		if err != nil || !ok(own) {
+			return false
+		}
+		s, err = r.follower().Health(r.t.Context())
+		return err == nil && ok(s)
+	})
+	return s
+}
+
+func tolerates(n int) func(autopilot.State) bool {
+	return func(s autopilot.State) bool { return s.Healthy && s.FailureTolerance == n }
+}
+
+func TestSuffrage_NeverBelowQuorum(t *testing.T) {
+	inRig(t, 3, func(t *testing.T, r *rig) {
+		ctx := t.Context()
+		first, asked := r.leader(), r.follower()
+		s := r.health("a round trip", func(s autopilot.State) bool { return tolerates(1)(s) && s.Server(asked.node).RoundTrip > 0 })
+		if rtt := s.Server(asked.node).RoundTrip; s.ContactLimit < s.Policy.LastContact+autopilot.RoundTrips*rtt {
+			t.Errorf("a limit of %v with a round trip of %v", s.ContactLimit, rtt)
+		}
+		wantCode(t, asked.Promote(ctx, "boss", 9), crm.CodeNotFound)
+		for range 2 {
+			wantCode(t, asked.Demote(ctx, "boss", first.node), "")
+		}
+		time.Sleep(5 * time.Second)
+		if s := r.health("two voters", tolerates(0)); s.Leader == first.node || s.Server(first.node).Voter {
+			t.Errorf("after the leader was demoted: %+v", s)
+		}
+		r.commit(first, createAccount(newID(), "at the relay", "north"))
+		wantCode(t, first.Promote(ctx, "boss", first.node), "")
+		r.health("three voters", tolerates(1))
+
+		r.kill(first)
+		r.health("the loss to show", func(s autopilot.State) bool { return !s.Healthy && s.FailureTolerance == 0 })
+		other := r.follower()
+		wantCode(t, other.Demote(ctx, "boss", other.node), crm.CodeGuard)
+		wantCode(t, other.RemovePeer(ctx, string(serverID(other.node))), crm.CodeGuard)
+
+		facts, _ := other.facts(other.node)
+		r.commit(other, patch(crm.EntityNode, facts.Record, crm.NodeSuffrage, crm.ChoiceValue("nonvoter")))
+		time.Sleep(5 * time.Second)
+		r.commit(other, createAccount(newID(), "a record edited by hand has not cost the quorum", "north"))
+		wantCode(t, other.Demote(ctx, "boss", first.node), "")
+	})
+}
+
+func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
+	inRig(t, 3, func(t *testing.T, r *rig) {
+		r.health("three voters", tolerates(1))
+		p, dead := autopilot.DefaultPolicy(), r.follower()
+		p.DeadAfter, p.Stabilization = autopilot.Duration(time.Minute), autopilot.Duration(15*time.Second)
+		wantCode(t, dead.SetPolicy(t.Context(), autopilot.Policy{}), crm.CodeInvalid)
+		wantCode(t, dead.SetPolicy(t.Context(), p), "")
+		if got, err := dead.Policy(); got != p || err != nil {
+			t.Errorf("policy %+v, %v", got, err)
+		}
+		r.kill(dead)
+		time.Sleep(70 * time.Second)
+		r.joinMaster(4)
+		time.Sleep(10 * time.Second)
+		s := r.health("the new master", func(s autopilot.State) bool { return s.Server(4).Healthy })
+		if !s.Server(dead.node).Voter || s.Server(4).Voter {
+			t.Errorf("before the new master is stable: %+v", s)
+		}
+		if s = r.health("the replacement", tolerates(1)); len(s.Servers) != 3 || !s.Server(4).Voter {
+			t.Errorf("after it: %+v", s)
+		}
+	})
+}
+
+// One master's hold is enough, whoever leads, and keeps the way back open.
+func TestUpgrade_HeldUntilFinalized(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		speaks := map[int]uint16{1: 3, 2: 3, 3: 3}
+		r := newRig(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", speaks[n] })
+		step := func(n int, version uint16, want upgrade.Phase) {
+			t.Helper()
+			r.kill(r.masters[n-1])
+			speaks[n] = version
+			r.start(r.masters[n-1], n)
+			r.leader()
+			time.Sleep(15 * time.Second)
+			if s, err := r.masters[0].Upgrade(t.Context()); err != nil || s.Phase() != want || s.Active != 3 {
+				t.Fatalf("with master %d at %d: %+v, %v", n, version, s, err)
+			}
+		}
+		wantCode(t, os.WriteFile(filepath.Join(r.masters[2].dir, HoldFile), nil, 0o600), "")
+		step(1, 4, upgrade.Rolling)
+		wantCode(t, r.masters[0].Finalize(t.Context()), crm.CodeGuard)
+		wantCode(t, r.leader().SetPolicy(t.Context(), autopilot.DefaultPolicy()), crm.CodeUnavailable)
+		step(2, 4, upgrade.Rolling)
+		step(3, 4, upgrade.Ready)
+		step(2, 3, upgrade.Rolling)
+		r.commit(r.masters[1], createAccount(newID(), "at a master that went back", "north"))
+		step(2, 4, upgrade.Ready)
+		m := r.follower()
+		for range 2 {
+			wantCode(t, m.Finalize(t.Context()), "")
+			if got := m.Status().Level; got != 4 {
+				t.Errorf("level %d after the upgrade was finalized", got)
+			}
+		}
+	})
+}

@@ -1,0 +1,358 @@
+# For each alert: series with a value a minute, in promtool's notation, that make it fire at the
+# minute `at`, and values close to them with which it stays silent. Without `silent` a series is the
+# same in both. An alert with several causes or guards is here several times.
+- alert: NodeDown
+  at: 6
+  series:
+    - {name: 'up', firing: 0+0x6, silent: 0 0 0 1 0 0 0}
+- alert: CertificateEnds
+  at: 1
+  series:
+    - {name: 'tradepost_cert_expiry_timestamp_seconds{kind="node"}', firing: 5097600+0x1, silent: 5270400+0x1}
+- alert: CertExpiry
+  at: 61
+  series:
+    - {name: 'tradepost_cert_expiry_timestamp_seconds{kind="web"}', firing: 518400+0x61, silent: 691200+0x61}
+- alert: CertExpiryImminent
+  at: 61
+  series:
+    - {name: 'tradepost_cert_expiry_timestamp_seconds{kind="ca"}', firing: 80000+0x61, silent: 172800+0x61}
+- alert: LeaseRunsOut
+  at: 6
+  series:
+    - {name: 'tradepost_lease_seconds', firing: 7200+0x6}
+    - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x6, silent: 5+0x6}
+- alert: LeaseRunsOut
+  at: 6
+  series:
+    - {name: 'tradepost_lease_seconds', firing: 500+0x6, silent: 700+0x6}
+- alert: SlowFsync
+  at: 12
+  series:
+    - {name: 'tradepost_store_fsync_duration_seconds_bucket{db="base",le="0.5"}', firing: 0+90x12, silent: 0+100x12}
+    - {name: 'tradepost_store_fsync_duration_seconds_bucket{db="base",le="1"}', firing: 0+100x12}
+    - {name: 'tradepost_store_fsync_duration_seconds_bucket{db="base",le="+Inf"}', firing: 0+100x12}
+- alert: VerySlowFsync
+  at: 12
+  series:
+    - {name: 'tradepost_store_fsync_duration_seconds_bucket{db="base",le="1"}', firing: 0+90x12, silent: 0+100x12}
+    - {name: 'tradepost_store_fsync_duration_seconds_bucket{db="base",le="2.5"}', firing: 0+100x12}
+    - {name: 'tradepost_store_fsync_duration_seconds_bucket{db="base",le="+Inf"}', firing: 0+100x12}
+- alert: StoreFull
+  at: 11
+  series:
+    - {name: 'tradepost_disk_free_bytes', firing: 40+0x11, silent: 60+0x11}
+    - {name: 'tradepost_store_size_bytes{db="base"}', firing: 1000+0x11}
+- alert: StoreFull
+  at: 12
+  series:
+    - {name: 'tradepost_disk_free_bytes', firing: 1000-5x12, silent: 1000-3x12}
+- alert: LongReader
+  at: 6
+  series:
+    - {name: 'tradepost_store_oldest_read_tx_seconds{db="base"}', firing: 1900+0x6, silent: 1700+0x6}
+- alert: VersionSkew
+  at: 1441
+  series:
+    - {name: 'tradepost_protocol_version_active', firing: 5+0x1441}
+    - {name: 'tradepost_protocol_version_active{instance="b"}', firing: 4+0x1441, silent: 4+0x1400 5+0x40}
+- alert: LeftDrained
+  at: 361
+  series:
+    - {name: 'tradepost_node_drained', firing: 1+0x361, silent: 1+0x300 0+0x60}
+- alert: ClockOff
+  at: 16
+  series:
+    - {name: 'tradepost_clock_offset_seconds', firing: -6+0x16, silent: 4+0x16}
+- alert: DecisionPanicked
+  at: 3
+  series:
+    - {name: 'tradepost_decisions_panicked_total', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: NoLeader
+  at: 2
+  series:
+    - {name: 'tradepost_raft_has_leader', firing: 0+0x2}
+    - {name: 'tradepost_raft_has_leader{instance="b"}', firing: 0+0x2, silent: 1+0x2}
+- alert: FailureToleranceZero
+  at: 6
+  series:
+    - {name: 'tradepost_autopilot_failure_tolerance', firing: 0+0x6, silent: 1+0x6}
+    - {name: 'tradepost_raft_peer_lag_entries{peer="node-2"}', firing: 0+0x6}
+- alert: FailureToleranceZero
+  at: 6
+  series:
+    - {name: 'tradepost_autopilot_failure_tolerance', firing: 0+0x6}
+    - {name: 'tradepost_raft_peer_lag_entries{peer="node-2"}', firing: 0+0x6, silent: _}
+- alert: LeaderChurn
+  at: 12
+  series:
+    - {name: 'tradepost_raft_term', firing: 0+1x12, silent: 2+0x5 3+0x6}
+- alert: SlowCommit
+  at: 12
+  series:
+    - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="0.25"}', firing: 0+0x12}
+    - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="0.5"}', firing: 0+10x12}
+    - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="+Inf"}', firing: 0+10x12}
+    - {name: 'tradepost_raft_append_rpc_duration_seconds_bucket{peer="node-2",le="0.1"}', firing: 0+10x12, silent: 0+0x12}
+    - {name: 'tradepost_raft_append_rpc_duration_seconds_bucket{peer="node-2",le="0.25"}', firing: 0+10x12}
+    - {name: 'tradepost_raft_append_rpc_duration_seconds_bucket{peer="node-2",le="+Inf"}', firing: 0+10x12}
+    - {name: 'tradepost_raft_is_leader', firing: 1+0x12}
+- alert: SlowCommit
+  at: 12
+  series:
+    - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="0.25"}', firing: 0+0x12, silent: 0+10x12}
+    - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="0.5"}', firing: 0+10x12}
+    - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="+Inf"}', firing: 0+10x12}
+    - {name: 'tradepost_raft_is_leader', firing: 1+0x12}
+- alert: FollowerLags
+  at: 11
+  series:
+    - {name: 'tradepost_raft_peer_lag_entries{peer="node-2"}', firing: 1100+0x11, silent: 900+0x11}
+- alert: NodeFrozen
+  at: 1
+  series:
+    - {name: 'tradepost_node_frozen{peer_site="lisbon"}', firing: 1+0x1, silent: 0+0x1}
+- alert: NodeTurnedAway
+  at: 6
+  series:
+    - {name: 'tradepost_replication_blocked{reason="fenced"}', firing: 1+0x6, silent: 0+0x6}
+- alert: ReplicaStale
+  at: 6
+  series:
+    - {name: 'tradepost_replication_lag_seconds', firing: 40+0x6}
+    - {name: 'tradepost_gossip_members{state="alive"}', firing: 4+0x6, silent: 1+0x6}
+    - {name: 'tradepost_outbox_depth', firing: 0+0x6}
+- alert: ReplicaLags
+  at: 11
+  series:
+    - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x11}
+    - {name: 'tradepost_raft_has_leader', firing: _, silent: 0+0x11}
+- alert: ReplicaSilent
+  at: 11
+  series:
+    - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 4000+0x11}
+    - {name: 'tradepost_replication_peer_age_seconds{instance="b",peer_site="lisbon"}', firing: 4000+0x11, silent: 10+0x11}
+- alert: OutboxStuck
+  at: 6
+  series:
+    - {name: 'tradepost_outbox_oldest_age_seconds', firing: 400+0x6}
+    - {name: 'tradepost_replication_lag_seconds', firing: 5+0x6, silent: 400+0x6}
+- alert: SiteOffline
+  at: 1
+  series:
+    - {name: 'tradepost_outbox_oldest_age_seconds', firing: 1000+0x1, silent: 800+0x1}
+- alert: OutboxOld
+  at: 1
+  series:
+    - {name: 'tradepost_outbox_oldest_age_seconds', firing: 30000+0x1, silent: 28000+0x1}
+- alert: OutboxFillsDisk
+  at: 32
+  series:
+    - {name: 'tradepost_outbox_bytes', firing: 0+1000x32, silent: 0+500x32}
+    - {name: 'tradepost_disk_free_bytes', firing: 1000000+0x32}
+- alert: ConflictsRising
+  at: 300
+  series:
+    - {name: 'tradepost_conflicts_total{rule="conflict"}', firing: 0+1x200 220+20x99, silent: 0+20x300}
+- alert: PeerRefused
+  at: 3
+  series:
+    - {name: 'tradepost_replication_refused_total{reason="forbidden"}', firing: 0+1x3, silent: 0+0x3}
+    - {name: 'tradepost_replication_refused_total{reason="timeout"}', firing: 0+1x3}
+- alert: Overloaded
+  at: 21
+  series:
+    - {name: 'tradepost_replication_refused_total{reason="unavailable"}', firing: 0+90x21, silent: 0+30x21}
+- alert: MastersDiffer
+  at: 3
+  series:
+    - {name: 'tradepost_state_hash_mismatch_total', firing: 0 0 1 1}
+    - {name: 'tradepost_raft_has_leader', firing: 1+0x3, silent: _}
+- alert: StateDiverged
+  at: 3
+  series:
+    - {name: 'tradepost_state_hash_mismatch_total', firing: 0 0 1 1}
+    - {name: 'tradepost_raft_has_leader', firing: _, silent: 1+0x3}
+- alert: RepairDoesNotCure
+  at: 3
+  series:
+    - {name: 'tradepost_state_incurable_total', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: StateSuspect
+  at: 6
+  series:
+    - {name: 'tradepost_state_suspect_age_seconds', firing: 1000+0x6, silent: 800+0x6}
+- alert: DamageFound
+  at: 3
+  series:
+    - {name: 'tradepost_store_damage_total{db="base"}', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: SyncFailed
+  at: 3
+  series:
+    - {name: 'tradepost_store_sync_failures_total{db="base"}', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: SyncFailed
+  at: 1
+  series:
+    - {name: 'tradepost_store_in_doubt{db="base"}', firing: 1+0x1, silent: 0+0x1}
+- alert: ScrubOld
+  at: 61
+  series:
+    - {name: 'tradepost_scrub_round_timestamp_seconds{db="base"}', firing: -345600+0x61, silent: -172800+0x61}
+- alert: BackupOld
+  at: 16
+  series:
+    - {name: 'tradepost_backup_timestamp_seconds', firing: -172800+0x16, silent: -86400+0x16}
+- alert: BackupMissed
+  at: 16
+  series:
+    - {name: 'tradepost_backup_last_success_timestamp_seconds{target="s3"}', firing: -8000+0x16, silent: -4000+0x16}
+    - {name: 'tradepost_backup_interval_seconds{target="s3"}', firing: 3600+0x16}
+- alert: DrillOld
+  at: 61
+  series:
+    - {name: 'tradepost_backup_drill_last_success_timestamp_seconds{target="s3"}', firing: -3110400+0x61, silent: -2937600+0x61}
+- alert: RestoreRunning
+  at: 31
+  series:
+    - {name: 'tradepost_replication_moving', firing: 1+0x31, silent: 1+0x20 0+0x10}
+- alert: RestoreLostEdits
+  at: 3
+  series:
+    - {name: 'tradepost_restore_lost_edits_total', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: RelayLags
+  at: 6
+  series:
+    - {name: 'tradepost_replication_lag_seconds', firing: 70+0x6}
+    - {name: 'tradepost_relay_sessions', firing: 2+0x6, silent: 0+0x6}
+- alert: RelayServesNobody
+  at: 11
+  series:
+    - {name: 'tradepost_relay_trouble', firing: 1+0x11, silent: 0+0x11}
+- alert: UpstreamFlaps
+  at: 6
+  series:
+    - {name: 'tradepost_upstream_changes_total{reason="nearer"}', firing: 0+1x6, silent: 0 1 1 2 2 2 2}
+- alert: PeerRTTShift # a probe every 30 minutes; single slow ones are no shift
+  at: 235
+  series:
+    - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 11+0x29 14+0x29, silent: 1+0x29 2+0x29 3+0x29 4+0x29 5+0x29 8+0x29 9+0x29 12+0x29}
+    - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x29 60+0x29 70+0x29 80+0x29}
+- alert: PeerRTTShift # in a large fleet the next probe is hours away
+  at: 235
+  series:
+    - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x29 2+0x29 3+0x29 4+0x29 7+0x119, silent: 3+0x29 6+0x29 9+0x29 12+0x29 15+0x119}
+    - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119}
+- alert: LineLosesPackets
+  at: 121
+  series:
+    - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.1+0x121, silent: 0.02+0x121}
+- alert: LineLosesPackets
+  at: 121
+  series:
+    - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.9+0x121, silent: 1+0x121}
+- alert: ApplyPaused
+  at: 31
+  series:
+    - {name: 'tradepost_placement_paused', firing: 1+0x31, silent: 1+0x20 0+0x10}
+- alert: LayoutDrift
+  at: 361
+  series:
+    - {name: 'tradepost_placement_layout_drift', firing: 1+0x361, silent: 1+0x300 0+0x60}
+- alert: PlanMissesLatency
+  at: 61
+  series:
+    - {name: 'tradepost_placement_measured_latency_seconds{role="application",percentile="95"}', firing: 0.1+0x61, silent: 0.06+0x61}
+    - {name: 'tradepost_placement_predicted_latency_seconds{role="application",percentile="95"}', firing: 0.04+0x61}
+- alert: AuditBroken
+  at: 2
+  series:
+    - {name: 'tradepost_audit_late_seconds', firing: 20+0x2, silent: 1+0x2}
+- alert: AuditBroken
+  at: 3
+  series:
+    - {name: 'tradepost_audit_append_failures_total', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: AuditBroken
+  at: 2
+  series:
+    - {name: 'tradepost_audit_checkpoint_age_seconds', firing: 700+0x2, silent: 0 9000 0}
+- alert: AuditDamaged
+  at: 1
+  series:
+    - {name: 'tradepost_audit_damaged', firing: 1+0x1, silent: 0+0x1}
+- alert: LeaseRefused
+  at: 3
+  series:
+    - {name: 'tradepost_leases_refused_total{code="auth/lease_invalid"}', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: InsiderHeldUp
+  at: 3
+  series:
+    - {name: 'tradepost_insider_findings_total{verdict="block"}', firing: 0+1x3, silent: 0+0x3}
+    - {name: 'tradepost_insider_findings_total{verdict="alert"}', firing: 0+1x3}
+- alert: BulkRead
+  at: 3
+  series:
+    - {name: 'tradepost_bulk_read_blocked_total{actor_kind="user"}', firing: 0+10x3, silent: 0+1x3}
+- alert: AuditContradicted
+  at: 3
+  series:
+    - {name: 'tradepost_audit_witness_failures_total', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: PasswordGuessing
+  at: 5
+  series:
+    - {name: 'tradepost_sign_ins_total{outcome="unauthorized"}', firing: 0+30x5, silent: 0+3x5}
+    - {name: 'tradepost_sign_ins_total{outcome="in"}', firing: 0+100x5}
+- alert: AvailabilityBurnsFast
+  at: 10
+  series:
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+1000x10}
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+20x10, silent: 0+5x10}
+# Too few reads to say anything.
+- alert: AvailabilityBurnsFast
+  at: 10
+  series:
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+50x10, silent: 0+5x10}
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+10x10, silent: 0+1x10}
+# It is over, though the long windows still show it.
+- alert: AvailabilityBurnsFast
+  at: 50
+  series:
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+1000x50}
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+8x50, silent: 0+500x10 5000+0x39}
+- alert: AvailabilityBurnsSlowly
+  at: 62
+  series:
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+1000x62}
+    - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+2x62, silent: 0+0.5x62}
+- alert: LatencyBurnsFast
+  at: 10
+  series:
+    - {name: 'tradepost_query_duration_seconds_bucket{kind="list",le="0.1"}', firing: 0+800x10, silent: 0+950x10}
+    - {name: 'tradepost_query_duration_seconds_count{kind="list"}', firing: 0+1000x10}
+- alert: LatencyBurnsSlowly
+  at: 62
+  series:
+    - {name: 'tradepost_query_duration_seconds_bucket{kind="list",le="0.1"}', firing: 0+980x62, silent: 0+995x62}
+    - {name: 'tradepost_query_duration_seconds_count{kind="list"}', firing: 0+1000x62}
+- alert: FreshnessBurnsFast
+  at: 10
+  series:
+    - {name: 'tradepost_read_staleness_seconds_bucket{consistency="bounded",le="15"}', firing: 0+800x10, silent: 0+950x10}
+    - {name: 'tradepost_read_staleness_seconds_count{consistency="bounded"}', firing: 0+1000x10}
+    - {name: 'tradepost_read_bounded_rejected_total', firing: 0+1x10}
+- alert: FreshnessBurnsSlowly
+  at: 62
+  series:
+    - {name: 'tradepost_read_staleness_seconds_bucket{consistency="bounded",le="15.0"}', firing: 0+980x62, silent: 0+995x62}
+    - {name: 'tradepost_read_staleness_seconds_count{consistency="bounded"}', firing: 0+1000x62}
+    - {name: 'tradepost_read_bounded_rejected_total', firing: 0+1x62}
+- alert: ShippingBurnsFast
+  at: 10
+  series:
+    - {name: 'tradepost_outbox_ship_duration_seconds_bucket{line="up",le="10"}', firing: 0+800x10, silent: 0+950x10}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="up"}', firing: 0+1000x10}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="down"}', firing: 0+1000x10}
+- alert: ShippingBurnsSlowly
+  at: 62
+  series:
+    - {name: 'tradepost_outbox_ship_duration_seconds_bucket{line="up",le="10.0"}', firing: 0+980x62, silent: 0+995x62}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="up"}', firing: 0+1000x62}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="down"}', firing: 0+1000x62}
