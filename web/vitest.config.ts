@@ -1,17 +1,19 @@
 import { defineConfig } from "vitest/config";
+import { gazetteer } from "./vite.config.ts";
 
 export default defineConfig({
   test: {
-    fileParallelism: false,
+    maxWorkers: 3, // they wait for the cluster and the browser most of the time
     projects: [
-      { test: { name: "unit", include: ["src/**/*.test.ts", "test/size.test.ts"] } },
+      { plugins: [gazetteer], test: { name: "unit", include: ["src/**/*.test.ts", "test/size.test.ts"] } },
       {
         test: {
           name: "browser",
           include: ["test/**/*.test.ts"],
           exclude: ["test/size.test.ts"],
           globalSetup: "test/setup.ts",
-          testTimeout: 60_000,
+          expect: { poll: { timeout: 30_000 } },
+          testTimeout: 120_000,
           hookTimeout: 60_000,
         },
       },

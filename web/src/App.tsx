@@ -1,14 +1,15 @@
 import { i18n } from "@lingui/core";
 import { I18nProvider, useLingui } from "@lingui/react";
 import { createTheme, MantineProvider, type MantineThemeOverride } from "@mantine/core";
-import { DatesProvider } from "@mantine/dates";
-import { Notifications } from "@mantine/notifications";
 import { QueryClientProvider } from "@tanstack/react-query";
 import { RouterProvider } from "@tanstack/react-router";
-import { useEffect } from "react";
+import { Suspense, useEffect } from "react";
 import { queries } from "./api/hooks";
 import { router } from "./router";
 import { type Density, useDensity } from "./shell/preferences";
+import { lazy } from "./ui/lazy";
+
+const Notifications = lazy(() => import("@mantine/notifications").then((m) => ({ default: m.Notifications })));
 
 const roomy: MantineThemeOverride = {
   primaryColor: "cyan",
@@ -32,6 +33,12 @@ const roomy: MantineThemeOverride = {
   defaultRadius: "md",
   cursorType: "pointer",
   respectReducedMotion: true,
+  components: {
+    Skeleton: { defaultProps: { role: "status" } }, // only with a role may it have a name
+    ModalHeader: { defaultProps: { component: "div" } }, // a header would be a second banner of the page
+    DrawerHeader: { defaultProps: { component: "div" } },
+    CloseButton: { defaultProps: () => ({ "aria-label": i18n.t("Close") }) },
+  },
   headings: { sizes: { h1: { fontSize: "1.5rem" }, h2: { fontSize: "1.15rem" }, h3: { fontSize: "1rem" } } },
 };
 
@@ -40,7 +47,7 @@ const themes: Record<Density, MantineThemeOverride> = {
   compact: createTheme({
     ...roomy,
     spacing: { xs: "6px", sm: "8px", md: "10px", lg: "14px", xl: "20px" },
-    components: { Table: { defaultProps: { verticalSpacing: 3 } } },
+    components: { ...roomy.components, Table: { defaultProps: { verticalSpacing: 3 } } },
   }),
 };
 
@@ -57,7 +64,9 @@ export function App() {
     <I18nProvider i18n={i18n}>
       <MantineProvider theme={themes[density]} defaultColorScheme="auto" getStyleNonce={() => nonce}>
         <QueryClientProvider client={queries}>
-          <Notifications />
+          <Suspense>
+            <Notifications />
+          </Suspense>
           <Spoken />
         </QueryClientProvider>
       </MantineProvider>
@@ -68,9 +77,5 @@ export function App() {
 // Spoken shows the pages anew when the language changes.
 function Spoken() {
   const { i18n: spoken } = useLingui();
-  return (
-    <DatesProvider settings={{ locale: spoken.locale }}>
-      <RouterProvider key={spoken.locale} router={router} />
-    </DatesProvider>
-  );
+  return <RouterProvider key={spoken.locale} router={router} />;
 }

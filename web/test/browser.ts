@@ -55,21 +55,33 @@ export async function signIn(browser: Browser, at: Place, email: string, look: L
   await context.addInitScript({ path: createRequire(import.meta.url).resolve("axe-core/axe.min.js") });
   const page = await context.newPage();
   page.on("pageerror", (error) => {
-    throw error;
+    if (error.name !== "AbortError") throw error; // a request that nobody waits for any more is no fault
   });
   page.on("console", (message) => {
     if (message.type() === "error" && /Content Security|Trusted/.test(message.text())) throw new Error(message.text());
   });
   await page.goto("/signin?next=/app/");
-  await page.getByLabel(/e-?mail/i).fill(email);
-  await page.getByLabel(/^password/i).fill(password);
+  await page.locator("[name=email]").fill(email);
+  await page.locator("[name=password]").fill(password);
   await page.keyboard.press("Enter");
   await page.waitForURL((url) => url.pathname.startsWith("/app/"));
   return page;
 }
 
+// hold keeps requests from the node, and returns how to let them go.
+export async function hold(page: Page, url: RegExp): Promise<() => void> {
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  await page.route(url, (route) => released.then(() => route.continue()));
+  return release;
+}
+
 // barriers are what axe finds on a page that keeps people from using it.
 export async function barriers(page: Page): Promise<string[]> {
-  const { violations } = await page.evaluate(() => (window as unknown as { axe: typeof axe }).axe.run());
+  const { violations } = await page.evaluate(() =>
+    (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"] }),
+  );
   return violations.flatMap((v) => v.nodes.map((node) => `${v.id}: ${node.html}\n${node.failureSummary}`));
 }

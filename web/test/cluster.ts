@@ -1,8 +1,9 @@
 import { execFile, spawn } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
@@ -36,6 +37,20 @@ export class Cluster {
   async employ(email: string, name: string, ...flags: string[]): Promise<void> {
     await this.run("m1", "user", "add", email, "--name", name, ...flags);
     await this.tell("m1", password, "user", "password", email);
+    await this.spread();
+  }
+
+  // spread waits until Sydney, the farthest branch, has all that m1 has.
+  private async spread(): Promise<void> {
+    const rev = async (place: string) => {
+      const { address, token } = this.at(place);
+      const headers = { Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}` };
+      const answer = await fetch(`${address}/api/v1/site?limit=1`, { headers });
+      await answer.text();
+      return Number(answer.headers.get("Tradepost-Mark")?.split(".")[1]);
+    };
+    const head = await rev("m1");
+    while ((await rev("sydney")) < head) await setTimeout(50);
   }
 
   private async tell(place: string, input: string, ...args: string[]): Promise<string> {

@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import { expect } from "vitest";
 import { test } from "./browser";
 
@@ -11,7 +12,7 @@ test("a clerk filters a list, changes what she has found, undoes it and opens on
   await page.getByRole("textbox", { name: "As text" }).fill('rating == "cold"');
   await page.waitForURL(/filter=/);
   await table.getByText("Warm", { exact: true }).first().waitFor({ state: "detached" });
-  expect(await table.getByText("Cold", { exact: true }).count()).toBeGreaterThan(1);
+  await expect.poll(() => table.getByText("Cold", { exact: true }).count()).toBeGreaterThan(1);
 
   await table.getByRole("checkbox").nth(1).press("Space");
   await table.getByRole("checkbox").nth(2).press("Space");
@@ -30,4 +31,49 @@ test("a clerk filters a list, changes what she has found, undoes it and opens on
   await page.waitForURL(/\/app\/account\/[0-9a-f-]{36}/);
   await page.goBack();
   await page.waitForURL(/filter=/);
+});
+
+test("a list leads to its end by keyboard, and into a file that people can read", async ({ cluster, open }) => {
+  const page = await open("sydney");
+  const filter = `created_at < timestamp("${new Date().toISOString()}")`; // none that other tests make meanwhile
+  await page.goto(`/app/activity?filter=${encodeURIComponent(filter)}`);
+  const table = page.getByRole("table");
+  await page.getByText(/\d records/).waitFor();
+  await table.getByRole("link").first().focus();
+  await page.keyboard.press("End");
+  const rows = Number(await table.getAttribute("aria-rowcount"));
+  expect(rows).toBeGreaterThan(200);
+  const focused = () => page.evaluate(() => document.activeElement?.closest("tr")?.ariaRowIndex);
+  await expect.poll(focused).toBe(`${rows}`);
+
+  await page.getByRole("button", { name: "Export" }).click();
+  const [file] = await Promise.all([page.waitForEvent("download"), page.getByText("Text (CSV)").click()]);
+  const lines = (await readFile(await file.path(), "utf8")).trim().split("\n");
+  expect(lines[0]).toContain("account,account_title");
+  const first = JSON.parse(
+    await cluster.run("sydney", "record", "list", "activity", "--filter", filter, "--limit", "1", "-o", "json"),
+  );
+  expect(lines.join()).toContain(first.items[0].subject);
+});
+
+test("somebody reads the app in another language", async ({ open }) => {
+  const page = await open("sydney");
+  await page.getByRole("heading", { level: 1, name: "Today" }).waitFor();
+  await page.keyboard.press("Control+k");
+  await page.getByRole("dialog").waitFor();
+  await page.getByRole("dialog").getByRole("textbox").fill("slov");
+  await page
+    .getByText(/Slovenčina/)
+    .first()
+    .click();
+  await page.getByRole("heading", { level: 1, name: "Dnes" }).waitFor();
+  expect(await page.locator("html").getAttribute("lang")).toBe("sk");
+  await page.getByRole("heading", { level: 2 }).first().waitFor();
+  expect(await page.locator("main").textContent()).not.toMatch(/opportunities|to do/i); // texts that only this page has
+});
+
+test("a list says in which shape it is shown", async ({ open }) => {
+  const page = await open("sydney");
+  await page.goto("/app/account?board=billing_address");
+  await expect.poll(() => page.getByLabel("Shown as").first().inputValue()).toBe("Map by Billing address");
 });

@@ -1,5 +1,5 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { ask, get, page } from "./client";
+import { ask, get, Problem, page } from "./client";
 import { queries } from "./hooks";
 import type { Item } from "./types";
 
@@ -70,11 +70,42 @@ export const useWaitingOrders = () =>
         .items,
   });
 
+// A Resolution settles some items in one way; with apply, other values may be given.
+interface Resolution {
+  ids: string[];
+  take: Take;
+  fields?: Record<string, unknown>;
+}
+
 export const useResolve = () =>
   useMutation({
-    mutationFn: ({ id, take }: { id: string; take: Take }) =>
-      ask("POST", `attention/${id}/resolve`, { body: { take } }),
+    mutationFn: async ({ ids, take, fields }: Resolution) => {
+      for (const id of ids) await ask("POST", `attention/${id}/resolve`, { body: { take, ...(fields && { fields }) } });
+    },
     onSettled: () => queries.invalidateQueries({ queryKey: ["list", "attention"] }),
+  });
+
+// useEmergencies gives the emergencies that somebody asks for and nobody has approved.
+export const useEmergencies = () =>
+  useQuery({
+    queryKey: ["list", "emergency", "asked"],
+    queryFn: async ({ signal }) => {
+      try {
+        const filter = `approved_by == null && alone != true && until > timestamp("${new Date().toISOString()}")`;
+        return (await page("emergency", { filter }, signal)).items;
+      } catch (error) {
+        if (error instanceof Problem && error.status === 404) return []; // they are not for everybody's eyes
+        throw error;
+      }
+    },
+    refetchInterval: 60_000,
+  });
+
+export const useTurnEmergency = () =>
+  useMutation({
+    mutationFn: ({ id, verb }: { id: string; verb: "approve" | "end" }) =>
+      ask("POST", `emergencies/${id}/${verb}`, { body: {} }),
+    onSettled: () => queries.invalidateQueries({ queryKey: ["list", "emergency"] }),
   });
 
 export const useAnswerOrder = () =>

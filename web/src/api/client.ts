@@ -1,16 +1,22 @@
-import { prove, serves } from "./session";
+import { i18n } from "@lingui/core";
+import { gap } from "./changes";
+import { gistOf } from "./gist";
+import { guestOf } from "./guest";
+import { prove, serves, unattended } from "./session";
 import type { Page } from "./types";
 
-// A Problem is what the node says when it does not do something (RFC 9457).
+// A Problem is what the node says when it does not do something (RFC 9457). Its message is whole, with the
+// code that people can tell an administrator; the detail alone is for the field that it is about.
 export class Problem extends Error {
   constructor(
     readonly status: number,
     readonly code: string,
-    detail: string,
+    readonly detail: string,
     readonly item = "",
     readonly retryAfter = 0, // seconds
   ) {
-    super(detail);
+    const foreign = i18n.locale && i18n.locale !== "en";
+    super(`${foreign ? `${gistOf(code)} ` : ""}${detail} (${code})`);
   }
 }
 
@@ -31,18 +37,29 @@ function address(path: string, params: Params = {}): string {
 export async function ask<T>(
   method: string,
   path: string,
-  options: { params?: Params; body?: unknown; seen?: string; signal?: AbortSignal } = {}, // seen: the token of an Item
+  options: {
+    params?: Params;
+    body?: unknown;
+    seen?: string; // the token of an Item
+    signal?: AbortSignal;
+    heard?: (headers: Headers) => void; // of a good answer
+  } = {},
 ): Promise<T> {
+  const bytes = options.body instanceof Blob; // of a file; all else is JSON
   let answer: Response;
   try {
     answer = await fetch(address(path, options.params), {
       method,
       credentials: "same-origin",
       headers: {
-        ...(options.body === undefined ? {} : { "Content-Type": "application/json" }),
+        ...(options.body === undefined
+          ? {}
+          : { "Content-Type": bytes ? "application/octet-stream" : "application/json" }),
+        ...(guestOf ? { "Tradepost-Site": guestOf } : {}),
+        ...(method === "GET" && unattended() ? { "Tradepost-Unattended": "1" } : {}),
         ...(options.seen ? { "If-Match": `"${options.seen}"` } : {}),
       },
-      body: options.body === undefined ? undefined : JSON.stringify(options.body),
+      body: bytes ? (options.body as Blob) : JSON.stringify(options.body),
       signal: options.signal,
     });
   } catch (error) {
@@ -53,15 +70,18 @@ export async function ask<T>(
   const text = await answer.text();
   if (answer.ok) {
     serves();
+    if (method === "GET") gap.read(answer.headers);
+    options.heard?.(answer.headers);
     return (text ? JSON.parse(text) : undefined) as T;
   }
   const refused = problem(answer, text);
+  if (refused.code === "node_restarting") throw new Problem(0, "unreachable", "The node does not answer.");
   const doubt = answer.status === 401 ? "ended" : refused.code === "step_up_required" ? "old" : undefined;
   if (doubt && !/^session\b/.test(path) && (await prove(doubt))) return ask(method, path, options);
   throw refused;
 }
 
-function problem(answer: Response, text: string): Problem {
+export function problem(answer: Response, text: string): Problem {
   const after = Number(answer.headers.get("Retry-After") ?? 0);
   try {
     const p = JSON.parse(text) as { code: string; detail: string; item?: string };
@@ -72,6 +92,23 @@ function problem(answer: Response, text: string): Problem {
 }
 
 export const get = <T>(path: string, params?: Params, signal?: AbortSignal) => ask<T>("GET", path, { params, signal });
+
+// A Reflected is an answer with the state of the masters that it was given from.
+export interface Reflected<T> {
+  data: T;
+  rev: number;
+  asOf?: string; // absent if the node has never heard of a master
+}
+
+export async function reflected<T>(path: string, params?: Params, signal?: AbortSignal): Promise<Reflected<T>> {
+  let at = { rev: 0, asOf: undefined as string | undefined };
+  const heard = (headers: Headers) => {
+    const mark = headers.get("Tradepost-Mark") ?? "";
+    at = { rev: Number(mark.split(".")[1]), asOf: headers.get("Tradepost-As-Of") ?? undefined };
+  };
+  const data = await ask<T>("GET", path, { params, signal, heard });
+  return { data, ...at };
+}
 
 // page returns some records of an entity: filter, sort, fields, expand, limit and cursor are as in docs.
 export const page = (entity: string, params: Params, signal?: AbortSignal) => get<Page>(entity, params, signal);

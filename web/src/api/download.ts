@@ -1,13 +1,21 @@
-import { Problem } from "./client";
+import { problem } from "./client";
+import { prove } from "./session";
 
-// download has the node write records into a file, and gives it to the browser under a name.
-export async function download(asked: Record<string, string>, name: string): Promise<void> {
-  const answer = await fetch(`/api/v1/export?${new URLSearchParams(asked)}`, { credentials: "same-origin" });
+// take gives the browser what the node answers to a GET, as a file. The node may want a fresh proof first.
+export async function take(path: string, asked: Record<string, string>, name: string): Promise<void> {
+  const answer = await fetch(`/api/v1/${path}?${new URLSearchParams(asked)}`, { credentials: "same-origin" });
   if (!answer.ok) {
-    const said = (await answer.json()) as { code: string; detail: string };
-    throw new Problem(answer.status, said.code, said.detail);
+    const refused = problem(answer, await answer.text());
+    const doubt = answer.status === 401 ? "ended" : refused.code === "step_up_required" ? "old" : undefined;
+    if (doubt && (await prove(doubt))) return take(path, asked, name);
+    throw refused;
   }
-  const address = URL.createObjectURL(await answer.blob());
+  save(await answer.blob(), name);
+}
+
+// save gives the browser a file.
+export function save(file: Blob, name: string) {
+  const address = URL.createObjectURL(file);
   const link = document.createElement("a");
   link.href = address;
   link.download = name;

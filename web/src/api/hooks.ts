@@ -5,7 +5,10 @@ import type { Entity, Item, Schema, Status } from "./types";
 
 export const queries = new QueryClient({
   defaultOptions: {
+    // A browser that finds no network may still reach its node, which can be on the same machine.
+    mutations: { networkMode: "always" },
     queries: {
+      networkMode: "always",
       staleTime: 60_000, // live updates tell of changes
       retry: (count, error) => error instanceof Problem && error.code === "unreachable" && count < 100,
       retryDelay: (count) => Math.min(250 * 2 ** count, 5_000),
@@ -15,6 +18,10 @@ export const queries = new QueryClient({
 
 export const useSchema = () =>
   useQuery({ queryKey: ["schema"], queryFn: ({ signal }) => get<Schema>("schema", {}, signal), select: spoken });
+
+// useDefinitions is the schema as it is defined: with labels in the company's own language.
+export const useDefinitions = () =>
+  useQuery({ queryKey: ["schema"], queryFn: ({ signal }) => get<Schema>("schema", {}, signal) });
 
 export function useEntity(name: string): Entity | undefined {
   return useSchema().data?.entities.find((e) => e.name === name);

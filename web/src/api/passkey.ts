@@ -4,7 +4,10 @@ interface Asked {
   publicKey: PublicKeyCredentialRequestOptionsJSON;
 }
 
-export const knowsPasskeys = () => typeof window.PublicKeyCredential?.parseRequestOptionsFromJSON === "function";
+// Passkeys are made for a name, so there are none where the node is opened by its number.
+export const knowsPasskeys = () =>
+  typeof window.PublicKeyCredential?.parseRequestOptionsFromJSON === "function" &&
+  !/^[\d.]+$|:/.test(window.location.hostname);
 
 // passkey asks one of the user's passkeys who he is, and returns its answer for the node.
 export async function passkey(): Promise<unknown> {

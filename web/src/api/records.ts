@@ -43,13 +43,23 @@ export const change = (entity: string, id: string, seen: string, fields: Fields)
 
 export const remove = (entity: string, id: string, seen: string) => ask<Written>("DELETE", `${entity}/${id}`, { seen });
 
+// merge makes the record gone the one kept, which takes the named fields of it.
+export const merge = (entity: string, gone: string, kept: string, take: string[]) =>
+  ask<Written>("POST", `${entity}/${gone}/merge`, { body: { into: kept, take } });
+
 export const restore = (entity: string, id: string) => ask<Written>("POST", `${entity}/${id}/restore`, { body: {} });
 
 // undo takes back one edit. What others have changed since stays, and is left.
 export const undo = (edit: { node: number; seq: number }) =>
-  ask<{ left: { field?: string; title: string; message: string }[] }>("POST", "undo", {
+  ask<{ left: { field?: string; title: string; message: string }[] | null }>("POST", "undo", {
     body: { node: edit.node, seq: edit.seq },
   });
+
+// undoWhole is undo for a button beside the edit: what is left is an error, which says why.
+export async function undoWhole(edit: Written): Promise<void> {
+  const { left } = await undo(edit);
+  if (left?.length) throw new Error(left.map((l) => l.message).join(" "));
+}
 
 export const reveal = (entity: string, id: string, field: string, reason: string) =>
   ask<{ value: string }>("POST", `${entity}/${id}/reveal`, { body: { field, reason } });
@@ -94,14 +104,18 @@ export interface Note {
   takes?: string[];
 }
 
-export const useNotes = (id: string) =>
-  useQuery({
-    queryKey: ["list", "attention", "of", id],
-    queryFn: async ({ signal }) => (await get<{ items: Note[] }>("attention", { record: id }, signal)).items,
-  });
-
 export const settle = (note: string, take: string) =>
   ask<Written>("POST", `attention/${note}/resolve`, { body: { take } });
+
+// useSites returns how to name the site of a node.
+export function useSites(): (node: number | undefined) => string {
+  const nodes = useQuery({
+    queryKey: ["nodes", "sites"],
+    queryFn: ({ signal }) => get<{ items: { node: number; site: string }[] }>("nodes", {}, signal),
+    staleTime: 600_000,
+  });
+  return (node) => (node ? (nodes.data?.items.find((n) => n.node === node)?.site ?? `#${node}`) : "");
+}
 
 // usePeople returns how to name who has done something, whom records know by e-mail address or id.
 export function usePeople(): (who: string | undefined) => string {

@@ -19,6 +19,20 @@ function tell(next: Asked | undefined) {
   for (const l of listeners) l();
 }
 
+let used = Date.now();
+for (const input of ["keydown", "pointerdown", "wheel", "click"]) {
+  globalThis.addEventListener?.(
+    input,
+    () => {
+      used = Date.now();
+    },
+    { capture: true, passive: true },
+  );
+}
+
+// unattended tells whether nobody has touched the page for a minute. What it reads then must not keep the session alive.
+export const unattended = () => Date.now() - used > 60_000;
+
 // serves remembers that somebody is signed in, so that he is asked above the page from now on.
 export function serves() {
   served = true;

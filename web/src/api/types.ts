@@ -44,6 +44,7 @@ export interface Field {
   default?: unknown;
   series?: string; // its numbers are given by the node
   format?: "iban";
+  aliases?: string[]; // other headers that an import knows
 }
 
 export interface Entity {
@@ -56,7 +57,9 @@ export interface Entity {
   owned?: boolean; // a part of its parent, as a line of an order
   system?: boolean;
   title: string[]; // fields that name a record
-  shown: { list: string[]; page: { label: string; fields: string[] }[] };
+  retired?: boolean;
+  translations?: Record<string, Record<string, string>>; // of its labels: by language and label
+  shown: { list: string[]; page: { label: string; fields: string[] }[]; hidden?: string[] };
   fields: Field[];
 }
 

@@ -1,9 +1,14 @@
 import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
 
+// A Power is a part of an administrator's work: to change who may do what, to read who has seen what, to
+// approve emergencies, and to erase persons.
+export type Power = "administer" | "audit" | "approve" | "erase";
+
 // A Session is who is signed in.
 export interface Session {
   actor: string; // e-mail address
+  may?: Power[];
   owes?: "set_up" | "confirm"; // a second proof that his role asks for
 }
 
@@ -13,3 +18,5 @@ export const useSession = () =>
     queryFn: ({ signal }) => get<Session>("session", {}, signal),
     staleTime: Number.POSITIVE_INFINITY,
   });
+
+export const useMay = (power: Power): boolean => useSession().data?.may?.includes(power) ?? false;

@@ -12,6 +12,7 @@ export function Arrival({ actor }: { actor: string }) {
     if (!main || !path) return;
     let arrived = first.current;
     let shown = "";
+    const left = document.activeElement;
     first.current = false;
     const look = () => {
       const heading = main.querySelector("h1");
@@ -25,7 +26,9 @@ export function Arrival({ actor }: { actor: string }) {
       }
       if (arrived) return;
       arrived = true;
-      if (main.contains(document.activeElement)) return;
+      const at = document.activeElement;
+      const opened = at !== left && at?.closest("[role=dialog], [role=menu]"); // while the page was on its way
+      if (opened || main.contains(at)) return;
       heading.tabIndex = -1;
       heading.focus({ preventScroll: true });
     };

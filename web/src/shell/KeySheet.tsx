@@ -13,6 +13,8 @@ export function KeySheet({ onClose }: { onClose: () => void }) {
     ...Object.fromEntries((schema.data?.entities ?? []).map((e) => [`/${e.name}`, pluralOf(e)])),
     "/": i18n.t("Today"),
     "/attention": i18n.t("Attention"),
+    "/agenda": i18n.t("Calendar"),
+    "/desk": i18n.t("Service desk"),
     "/fleet": i18n.t("Branches and lines"),
   };
   const everywhere: [string[], string][] = [
@@ -26,12 +28,26 @@ export function KeySheet({ onClose }: { onClose: () => void }) {
     [["Enter"], i18n.t("Save the field")],
     [[mod, "Enter"], i18n.t("Save the record")],
   ];
+  const agenda: [string[], string][] = [
+    [["1", "–", "4"], i18n.t("Day, week, month, list")],
+    [["←", "→"], i18n.t("Earlier, later")],
+    [["t"], i18n.t("Today")],
+    [["Alt", "←"], i18n.t("Move the entry")],
+  ];
+  const list: [string[], string][] = [
+    [["↑", "↓", "←", "→"], i18n.t("Go from cell to cell")],
+    [["Home", "End"], i18n.t("First or last record")],
+    [["Page ↑", "Page ↓"], i18n.t("A page up or down")],
+    [["Enter"], i18n.t("Open the record, or change the value")],
+  ];
   return (
     <Modal opened onClose={onClose} title={i18n.t("Keys")} size="lg">
       <SimpleGrid cols={{ base: 1, sm: 2 }} spacing="xl">
         <div>
           <Keys title={i18n.t("Everywhere")} rows={everywhere} />
+          <Keys title={i18n.t("In a list")} rows={list} />
           <Keys title={i18n.t("In a record")} rows={record} />
+          <Keys title={i18n.t("In the calendar")} rows={agenda} />
           <Switch
             mt="md"
             checked={on}

@@ -3,9 +3,10 @@ import { Badge, Collapse, NavLink, UnstyledButton } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useRouterState } from "@tanstack/react-router";
-import { useId } from "react";
+import { memo, useId } from "react";
 import { get } from "../api/client";
 import { useSchema } from "../api/hooks";
+import { useSession } from "../api/who";
 import { pluralOf } from "../ui/labels";
 import { type Area, type AreaName, areaLabel, areas, iconOf } from "./areas";
 import { Icon, type IconName } from "./Icon";
@@ -25,21 +26,23 @@ export const useAttention = () =>
   });
 
 // Navigation leads to each entity, where the work is that it is for.
-export function Navigation({ onGo }: { onGo: () => void }) {
+export const Navigation = memo(function Navigation({ onGo }: { onGo: () => void }) {
   const schema = useSchema();
   const here = useRouterState({ select: (s) => s.location.pathname.split("/")[1] ?? "" });
   const [closed, setClosed] = useLocalStorage<AreaName[]>({
     key: "tradepost.closed",
-    defaultValue: ["catalogue", "administration"],
+    defaultValue: ["catalogue"],
     getInitialValueInEffect: false,
   });
   const { data: waiting = 0 } = useAttention();
+  const { data: session } = useSession();
   const toggle = (name: AreaName) =>
     setClosed(closed.includes(name) ? closed.filter((n) => n !== name) : [...closed, name]);
   return (
     <>
       <ul className={classes.list}>
         <Place to="/" icon="home" label={i18n.t("Today")} active={here === ""} onGo={onGo} />
+        <Place to="/agenda" icon="calendar" label={i18n.t("Calendar")} active={here === "agenda"} onGo={onGo} />
         <Place to="/attention" icon="bell" label={i18n.t("Attention")} active={here === "attention"} onGo={onGo}>
           {waiting > 0 && (
             <Badge size="sm" color="orange.9" aria-label={i18n.t("{waiting} to decide", { waiting })}>
@@ -47,6 +50,9 @@ export function Navigation({ onGo }: { onGo: () => void }) {
             </Badge>
           )}
         </Place>
+        <Place to="/dashboards" icon="gauge" label={i18n.t("Dashboards")} active={here === "dashboards"} onGo={onGo} />
+        <Place to="/reports" icon="chart" label={i18n.t("Reports")} active={here === "reports"} onGo={onGo} />
+        <Place to="/desk" icon="clock" label={i18n.t("Service desk")} active={here === "desk"} onGo={onGo} />
       </ul>
       {areas(schema.data?.entities ?? []).map((area) => (
         <Section
@@ -58,9 +64,15 @@ export function Navigation({ onGo }: { onGo: () => void }) {
           onGo={onGo}
         />
       ))}
+      <ul className={classes.list}>
+        <Place to="/fleet" icon="map" label={i18n.t("Branches and lines")} active={here === "fleet"} onGo={onGo} />
+        {(session?.may?.length ?? 0) > 0 && (
+          <Place to="/admin" icon="gear" label={i18n.t("Administration")} active={here === "admin"} onGo={onGo} />
+        )}
+      </ul>
     </>
   );
-}
+});
 
 function Section(props: {
   area: Area;
@@ -71,8 +83,7 @@ function Section(props: {
 }) {
   const { area, here } = props;
   const id = useId();
-  const open =
-    props.open || area.entities.some((e) => e.name === here) || (area.name === "administration" && here === "fleet");
+  const open = props.open || area.entities.some((e) => e.name === here);
   return (
     <div>
       <UnstyledButton
@@ -96,22 +107,13 @@ function Section(props: {
               onGo={props.onGo}
             />
           ))}
-          {area.name === "administration" && (
-            <Place
-              to="/fleet"
-              icon="map"
-              label={i18n.t("Branches and lines")}
-              active={here === "fleet"}
-              onGo={props.onGo}
-            />
-          )}
         </ul>
       </Collapse>
     </div>
   );
 }
 
-function Place(props: {
+const Place = memo(function Place(props: {
   to: string;
   icon: IconName;
   label: string;
@@ -134,4 +136,4 @@ function Place(props: {
       />
     </li>
   );
-}
+});

@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Box, Group, Popover, Stack, Table, Text, UnstyledButton } from "@mantine/core";
+import { Box, Group, Popover, Stack, Table, Text, UnstyledButton, VisuallyHidden } from "@mantine/core";
 import { useStatus } from "../api/hooks";
 import type { Status } from "../api/types";
 import { ago } from "../ui/ago";
@@ -16,22 +16,19 @@ export function SiteBadge() {
   return (
     <Popover width={340} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
-        <UnstyledButton
-          className={classes.badge}
-          data-cut={!together || undefined}
-          aria-label={[placeOf(s), line, waiting > 0 ? edits : ""].filter(Boolean).join(", ")}
-        >
+        <UnstyledButton className={classes.badge} data-cut={!together || undefined}>
+          <VisuallyHidden>{[placeOf(s), line, waiting > 0 ? edits : ""].filter(Boolean).join(", ")}</VisuallyHidden>
           <span className={classes.dot} data-cut={!together || undefined} />
-          <Text span size="sm" fw={500} visibleFrom="xs">
+          <Text span size="sm" fw={500} visibleFrom="xs" aria-hidden="true">
             {placeOf(s)}
           </Text>
           {!together && (
-            <Text span size="sm" visibleFrom="sm">
+            <Text span size="sm" visibleFrom="sm" aria-hidden="true">
               {line}
             </Text>
           )}
           {waiting > 0 && (
-            <Text span size="sm" className={classes.waiting}>
+            <Text span size="sm" className={classes.waiting} aria-hidden="true">
               <span className={classes.wide}>{edits}</span>
               <span className={classes.narrow}>{waiting}</span>
             </Text>

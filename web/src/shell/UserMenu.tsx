@@ -14,10 +14,11 @@ import {
 } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { ask } from "../api/client";
+import { forgetGuest } from "../api/guest";
 import { queries } from "../api/hooks";
 import { type Session, useSession } from "../api/who";
 import { activate, type Language, languages } from "../locales";
-import { forgetDrafts } from "../pages/record/draft";
+import { forgetDrafts } from "../ui/draft";
 import { Icon } from "./Icon";
 import { type Density, useDensity } from "./preferences";
 import { forget } from "./recent";
@@ -31,7 +32,7 @@ export function UserMenu({ onKeys }: { onKeys: () => void }) {
     <Popover opened={open} onChange={menu.toggle} width={280} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
         <UnstyledButton onClick={menu.toggle}>
-          <Avatar name={initials(actor)} size={32} color="initials" />
+          <Avatar name={initials(actor)} size={32} color="cyan" />
           <VisuallyHidden>{i18n.t("{actor}: account and settings", { actor })}</VisuallyHidden>
         </UnstyledButton>
       </Popover.Target>
@@ -127,6 +128,7 @@ export async function signOut() {
   forgetDrafts();
   forget(queries.getQueryData<Session>(["session"])?.actor ?? "");
   await ask("DELETE", "session");
+  forgetGuest();
   window.location.assign("/signin");
 }
 

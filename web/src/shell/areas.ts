@@ -8,7 +8,7 @@ export interface Area {
   entities: Entity[];
 }
 
-export type AreaName = "customers" | "sales" | "service" | "catalogue" | "own" | "administration";
+export type AreaName = "customers" | "sales" | "service" | "catalogue" | "own";
 
 const work: [AreaName, string[]][] = [
   ["customers", ["account", "contact", "lead", "activity"]],
@@ -16,7 +16,6 @@ const work: [AreaName, string[]][] = [
   ["service", ["case", "feedback", "article", "return_order"]],
   ["catalogue", ["product", "pipeline", "exchange_rate", "service_level", "queue", "calendar"]],
   ["own", []],
-  ["administration", ["user", "site", "territory", "right", "rule", "connector"]],
 ];
 
 const icons: Record<string, IconName> = {
@@ -46,6 +45,7 @@ const icons: Record<string, IconName> = {
   right: "shield",
   rule: "check",
   connector: "key",
+  letterhead: "document",
 };
 
 export const iconOf = (entity: string): IconName => icons[entity] ?? "list";
@@ -80,7 +80,5 @@ export function areaLabel(name: AreaName): string {
       return i18n.t("Catalogue");
     case "own":
       return i18n.t("Your own");
-    case "administration":
-      return i18n.t("Administration");
   }
 }

@@ -18,7 +18,9 @@ export const jumps: Record<string, Command> = {
   i: "/invoice",
   s: "/case",
   p: "/product",
+  k: "/agenda",
   b: "/fleet",
+  d: "/desk",
 };
 
 const single: Record<string, Command> = { "?": "keys", "/": "find", c: "new" };

@@ -52,6 +52,8 @@ export function InputLink({ target, typed, onType, ...common }: Props) {
   return (
     <Select
       {...common}
+      data-autofocus={common.autoFocus || undefined} // in a dialog
+      openOnFocus={!common.autoFocus} // a page that has just come is not covered by a list
       searchable
       clearable={!common.withAsterisk}
       data={options}

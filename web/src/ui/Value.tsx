@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { Address, Field, Money } from "../api/types";
+import { numbers, times } from "./format";
 
 // Value shows a field's value as people of the chosen language write it; with links, what can be
 // opened, called or written to can be clicked.
@@ -52,15 +53,15 @@ export function textOf(field: Field, value: unknown): string {
   if (value === undefined || value === null || value === "") return "";
   switch (field.kind) {
     case "integer":
-      return Number(value).toLocaleString(i18n.locale);
+      return numbers().format(Number(value));
     case "decimal":
       return typeof value === "object" ? money(value as Money) : decimal(String(value), field.scale);
     case "bool":
       return value ? i18n.t("yes") : i18n.t("no");
     case "date":
-      return new Date(`${value}T00:00:00`).toLocaleDateString(i18n.locale);
+      return times().format(new Date(`${value}T00:00:00`));
     case "instant":
-      return new Date(String(value)).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
+      return times({ dateStyle: "medium", timeStyle: "short" }).format(new Date(String(value)));
     case "choices":
       return (value as string[]).map((v) => labelOf(field, v)).join(", ");
     case "choice":
@@ -82,17 +83,14 @@ export function textOf(field: Field, value: unknown): string {
 
 // The node's amounts are exact, and so is what is written of them: formatters take the text as it is.
 function money(m: Money): string {
-  const digits = { minimumFractionDigits: m.amount.split(".")[1]?.length ?? 0, maximumFractionDigits: 9 };
-  return new Intl.NumberFormat(i18n.locale, { style: "currency", currency: m.currency, ...digits }).format(
-    m.amount as Intl.StringNumericLiteral,
-  );
+  const cents = m.amount.split(".")[1]?.length ?? 0;
+  const digits = { ...(cents > 2 && { minimumFractionDigits: cents }), maximumFractionDigits: 9 };
+  return numbers({ style: "currency", currency: m.currency, ...digits }).format(m.amount as Intl.StringNumericLiteral);
 }
 
 function decimal(number: string, scale = 0): string {
-  return new Intl.NumberFormat(i18n.locale, {
-    minimumFractionDigits: Math.min(scale, 2),
-    maximumFractionDigits: 9,
-  }).format(number as Intl.StringNumericLiteral);
+  const digits = { minimumFractionDigits: Math.min(scale, 2), maximumFractionDigits: 9 };
+  return numbers(digits).format(number as Intl.StringNumericLiteral);
 }
 
 const labelOf = (field: Field, value: string) => field.options?.find((o) => o.value === value)?.label ?? value;

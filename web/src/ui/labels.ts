@@ -3,8 +3,8 @@ import type { Entity, Field, Schema } from "../api/types";
 
 let last: { from: Schema; locale: string; schema: Schema } | undefined;
 
-// spoken is a schema whose stock labels are in the language of the app. What the company has named
-// itself stays as it is.
+// spoken is a schema whose labels are in the language of the app. What the company has named itself
+// stays as it is, unless it has said what that is called in this language.
 export function spoken(from: Schema): Schema {
   if (last?.from !== from || last.locale !== i18n.locale) {
     last = { from, locale: i18n.locale, schema: { ...from, entities: from.entities.map(entity) } };
@@ -12,17 +12,24 @@ export function spoken(from: Schema): Schema {
   return last.schema;
 }
 
-const entity = (e: Entity): Entity => ({
-  ...e,
-  label: translated("label", e.label),
-  plural: translated("label", e.plural),
-  shown: { ...e.shown, page: e.shown.page.map((s) => ({ ...s, label: translated("label", s.label) })) },
-  fields: e.fields.map((f) => ({
-    ...f,
-    label: translated("label", f.label),
-    options: f.options?.map((o) => ({ ...o, label: translated("choice", o.label ?? o.value) })),
-  })),
-});
+function entity(e: Entity): Entity {
+  const own = e.translations?.[i18n.locale] ?? {};
+  const label = (text: string) => own[text] ?? translated("label", text);
+  return {
+    ...e,
+    label: label(e.label),
+    plural: label(e.plural),
+    shown: { ...e.shown, page: e.shown.page.map((s) => ({ ...s, label: label(s.label) })) },
+    fields: e.fields.map((f) => ({
+      ...f,
+      label: label(f.label),
+      options: f.options?.map((o) => {
+        const text = o.label ?? o.value;
+        return { ...o, label: own[text] ?? translated("choice", text) };
+      }),
+    })),
+  };
+}
 
 function translated(kind: "label" | "choice", text: string): string {
   const id = `${kind}/${text}`;

@@ -1,38 +1,46 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Badge, Button, Card, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Alert, Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
+import { useState } from "react";
 import { type Attention, type Side, type Take, useResolve } from "../../api/attention";
 import { useEntity } from "../../api/hooks";
-import type { Entity } from "../../api/types";
+import { usePeople, useSites } from "../../api/records";
+import type { Entity, Field } from "../../api/types";
+import { fault, sent, type Typed, typedOf } from "../../ui/entry";
+import { Input } from "../../ui/Input";
 import { Value } from "../../ui/Value";
-import { actionOf, kindOf, sentence } from "./words";
+import { actionOf, blamed, kindOf, sentence } from "./words";
 
-// EditCard shows one item of the attention list with what can be done about it.
-export function EditCard({ item }: { item: Attention }) {
+// EditCard shows one item of the attention list with what can be done about it, for those alike too.
+export function EditCard({ item, alike }: { item: Attention; alike: Attention[] }) {
   const entity = useEntity(item.entity ?? "");
   const resolve = useResolve();
+  const name = usePeople();
+  const [all, setAll] = useState(false);
+  const wrong = item.kind === "rejected" && entity ? blamed(item, entity) : undefined;
+  const given = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
+  const [typed, setTyped] = useState<Typed>();
+  const value = typed ?? (wrong ? typedOf(wrong, given[wrong.name]) : null);
   const takes = item.takes ?? [];
   const choices = takes.filter((take) => take !== "dismiss" || !takes.includes("kept")); // both leave what stands
-  const button = (take: Take) => (
-    <Button
-      key={take}
-      size="xs"
-      variant={take === choices[0] ? "filled" : "default"}
-      loading={resolve.isPending && resolve.variables.take === take}
-      disabled={resolve.isPending}
-      onClick={() => resolve.mutate({ id: item.id, take })}
-    >
-      {actionOf(take)}
-    </Button>
-  );
+  const ids = [item, ...(all ? alike : [])].map((i) => i.id);
+  const said = sentence(item, entity, name);
+  const take = (take: Take) =>
+    resolve.mutate({
+      ids,
+      take,
+      fields: wrong && take === "apply" && typed !== undefined ? { [wrong.name]: sent(wrong, typed) } : undefined,
+    });
   return (
-    <Card component="article" withBorder data-item={item.id} tabIndex={-1} aria-label={sentence(item, entity)}>
+    <Card component="article" withBorder data-item={item.id} tabIndex={-1} aria-label={said}>
       <Stack gap="sm">
         <Group justify="space-between" gap="xs">
-          <Badge variant="default">{kindOf(item.kind)}</Badge>
+          <Badge variant="default" tt="none">
+            {kindOf(item.kind)}
+          </Badge>
           <When at={item.created_at} />
         </Group>
-        <Text>{sentence(item, entity)}</Text>
+        <Text>{said}</Text>
         {(item.kept || item.lost) && entity && (
           <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
             <SideOf title={i18n.t("Stands now")} side={item.kept} entity={entity} field={item.field} />
@@ -44,15 +52,44 @@ export function EditCard({ item }: { item: Attention }) {
             />
           </SimpleGrid>
         )}
-        {entity && item.ops?.map((op) => <Entered key={op.record + op.op} fields={op.fields ?? {}} entity={entity} />)}
+        {entity &&
+          item.kind !== "duplicate" &&
+          item.ops?.map((op) => <Entered key={op.record + op.op} fields={op.fields ?? {}} entity={entity} />)}
+        {wrong && takes.includes("apply") && (
+          <Input field={wrong} typed={value} onType={setTyped} error={typed === undefined ? "" : fault(wrong, typed)} />
+        )}
         {resolve.error && (
           <Alert color="red" role="alert">
             {resolve.error.message}
           </Alert>
         )}
+        {alike.length > 0 && (
+          <Checkbox
+            size="sm"
+            checked={all}
+            onChange={(event) => setAll(event.currentTarget.checked)}
+            label={i18n.t(
+              "{n, plural, one {Settle # other like this the same way} other {Settle # others like this the same way}}",
+              {
+                n: alike.length,
+              },
+            )}
+          />
+        )}
         <Group gap="xs">
-          {choices.map(button)}
-          {item.entity && item.record && (
+          {choices.map((choice) => (
+            <Button
+              key={choice}
+              size="xs"
+              variant={choice === choices[0] && item.kind !== "duplicate" ? "filled" : "default"}
+              loading={resolve.isPending && resolve.variables.take === choice}
+              disabled={resolve.isPending}
+              onClick={() => take(choice)}
+            >
+              {actionOf(choice, item.kind)}
+            </Button>
+          ))}
+          {item.entity && item.record && item.title && (
             <Anchor component={Link} to={`/${item.entity}/${item.record}`} size="sm" underline="always">
               {i18n.t("Open the record")}
             </Anchor>
@@ -64,17 +101,19 @@ export function EditCard({ item }: { item: Attention }) {
 }
 
 function SideOf(p: { title: string; side?: Side; entity: Entity; field?: string }) {
+  const name = usePeople();
+  const site = useSites();
   const field = p.entity.fields.find((f) => f.name === p.field);
   const empty = p.side?.value === undefined || p.side.value === null || p.side.value === "";
   return (
     <Paper withBorder p="xs">
       <Text size="sm">{p.title}</Text>
-      <Text fw={600} style={{ overflowWrap: "anywhere" }}>
+      <Text fw={600} style={{ overflowWrap: "anywhere", whiteSpace: "pre-line" }}>
         {empty || !field ? i18n.t("nothing") : <Value field={field} value={p.side?.value} />}
       </Text>
       {p.side?.actor && (
         <Text size="sm">
-          {p.side.actor} {p.side.at && <When at={p.side.at} />}
+          {[name(p.side.actor), site(p.side.node)].filter(Boolean).join(" · ")} {p.side.at && <When at={p.side.at} />}
         </Text>
       )}
     </Paper>
@@ -82,7 +121,7 @@ function SideOf(p: { title: string; side?: Side; entity: Entity; field?: string 
 }
 
 function Entered({ fields, entity }: { fields: Record<string, unknown>; entity: Entity }) {
-  const known = entity.fields.filter((f) => f.name in fields);
+  const known = entity.fields.filter((f: Field) => f.name in fields);
   if (known.length === 0) return null;
   return (
     <Paper withBorder p="xs">

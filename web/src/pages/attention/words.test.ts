@@ -25,4 +25,20 @@ test.each([
   ["a proposal", { ...conflict, kind: "parked" as const }, "ben proposes another Phone of Acme"],
   ["a value without an author", { ...conflict, kept: { value: "1" } }, "in the node's words"],
   ["a rule", { ...conflict, code: "rule" }, "in the node's words"],
+  [
+    "a key that is taken",
+    {
+      ...conflict,
+      kind: "rejected" as const,
+      code: "duplicate_key",
+      message: 'phone: "1" is taken by account 01a2',
+      actor: "ana",
+    },
+    "What ana entered for Acme was not taken: another record has this Phone already",
+  ],
+  [
+    "what was entered twice",
+    { ...conflict, kind: "duplicate" as const, ops: [{ op: "restore", entity: "account", record: "2" }] },
+    "The two are one record now",
+  ],
 ])("the sentence of %s", (_, item, want) => expect(sentence(item, account)).toContain(want));

@@ -1,24 +1,41 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, Stack, Table, Text, Title } from "@mantine/core";
+import { Alert, AspectRatio, Badge, Button, Stack, Table, Text, Title } from "@mantine/core";
+import { Suspense, useState } from "react";
 import { type FleetNode, useFleet } from "../../api/fleet";
-import { useStatus } from "../../api/hooks";
-import type { Status } from "../../api/types";
+import { useMay } from "../../api/who";
+import { ago } from "../../ui/ago";
+import { lazy } from "../../ui/lazy";
 import { place } from "./cities";
-import { healthOf } from "./health";
-import { WorldMap } from "./WorldMap";
+import { Details } from "./Details";
+import css from "./fleet.module.css";
+import { healthOf, isCut, timeOf } from "./health";
 
-// FleetPage shows every node, as far as this one hears of it.
+const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
+const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
+
+const order = ["red", "yellow", "gray", "green"];
+
+// FleetPage shows how every node is, as far as this one has heard, and how old that news is.
 export function FleetPage() {
   const fleet = useFleet();
-  const status = useStatus();
-  const nodes = fleet.data ?? [];
+  const administers = useMay("administer");
+  const [chosen, setChosen] = useState<number>();
+  const nodes = (fleet.data ?? []).filter((n) => n.status !== "removed");
+  const here = nodes.find((n) => n.self);
+  const rank = (n: FleetNode) => order.indexOf(healthOf(n, here).color);
+  const listed = [...nodes].sort((a, b) => rank(a) - rank(b) || a.node - b.node);
   const unplaced = nodes.filter((n) => !place(n.city));
+  const choose = (node: number) => setChosen(chosen === node ? undefined : node);
   return (
-    <Stack>
-      <Title order={1}>{i18n.t("Sites and nodes")}</Title>
+    <Stack className={css.page}>
+      <Title order={1}>{i18n.t("Branches and lines")}</Title>
       {fleet.error && <Alert color="red">{fleet.error.message}</Alert>}
-      {status.data && <Text>{standing(status.data)}</Text>}
-      {nodes.length > 0 && <WorldMap nodes={nodes} />}
+      {here && <div role="status">{summary(nodes, here)}</div>}
+      {nodes.length > 0 && (
+        <Suspense fallback={<AspectRatio ratio={960 / 395} />}>
+          <WorldMap {...{ nodes, here, chosen }} onChoose={choose} />
+        </Suspense>
+      )}
       {unplaced.length > 0 && (
         <Text size="sm">
           {i18n.t("Not on the map, for their city is not known: {sites}", {
@@ -27,61 +44,123 @@ export function FleetPage() {
         </Text>
       )}
       {nodes.length > 0 && (
-        <Table.ScrollContainer minWidth={720} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
-          <Table aria-label={i18n.t("Nodes")}>
+        <Table.ScrollContainer minWidth={760} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
+          <Table aria-label={i18n.t("Nodes")} verticalSpacing="xs">
             <Table.Thead>
               <Table.Tr>
                 <Table.Th>{i18n.t("Site")}</Table.Th>
-                <Table.Th>{i18n.t("City")}</Table.Th>
-                <Table.Th>{i18n.t("Role")}</Table.Th>
                 <Table.Th>{i18n.t("Health")}</Table.Th>
-                <Table.Th>{i18n.t("Round trip from here")}</Table.Th>
-                <Table.Th>{i18n.t("Heard of")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Edits that wait")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Behind")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Round trip")}</Table.Th>
+                <Table.Th>{i18n.t("As of")}</Table.Th>
+                <Table.Td />
               </Table.Tr>
             </Table.Thead>
             <Table.Tbody>
-              {nodes.map((n) => (
-                <Row key={n.id} node={n} />
+              {listed.map((n) => (
+                <Row key={n.id} {...{ nodes, here }} node={n} open={n.node === chosen} onOpen={() => choose(n.node)} />
               ))}
             </Table.Tbody>
           </Table>
         </Table.ScrollContainer>
       )}
+      <Suspense>{administers && <Placement />}</Suspense>
     </Stack>
   );
 }
 
-function Row({ node: n }: { node: FleetNode }) {
-  const health = healthOf(n);
+interface RowProps {
+  node: FleetNode;
+  nodes: FleetNode[];
+  here?: FleetNode;
+  open: boolean;
+  onOpen: () => void;
+}
+
+function Row({ node: n, nodes, here, open, onOpen }: RowProps) {
+  const health = healthOf(n, here);
+  const v = n.vitals;
+  const rtt = v?.above_ms || n.rtt_ms;
   return (
-    <Table.Tr>
-      <Table.Th scope="row">
-        {n.site} {n.self && <Text span>({i18n.t("this node")})</Text>}
-      </Table.Th>
-      <Table.Td>{n.city}</Table.Td>
-      <Table.Td>{n.role === "master" ? i18n.t("head office") : i18n.t("branch")}</Table.Td>
-      <Table.Td>
-        <Badge variant="dot" color={health.color} tt="none" miw="max-content">
-          {health.text}
-        </Badge>
-      </Table.Td>
-      <Table.Td>{n.rtt_ms !== undefined && `${Math.round(n.rtt_ms)} ms`}</Table.Td>
-      <Table.Td>
-        {!n.self &&
-          n.heard_seconds !== undefined &&
-          i18n.t("{seconds} s ago", { seconds: Math.round(n.heard_seconds) })}
-      </Table.Td>
-    </Table.Tr>
+    <>
+      <Table.Tr>
+        <Table.Th scope="row">
+          {n.site} {n.self && <Text span>({i18n.t("this node")})</Text>}
+          <Text size="xs" fw={400}>
+            {[n.city !== n.site && n.city, roleOf(n)].filter(Boolean).join(", ")}
+          </Text>
+        </Table.Th>
+        <Table.Td maw={360}>
+          <Badge variant="dot" color={health.color} tt="none" miw="max-content">
+            {health.text}
+          </Badge>
+          {health.advice && (
+            <Text size="xs" mt={2}>
+              {health.advice}
+            </Text>
+          )}
+        </Table.Td>
+        <Table.Td ta="right">{v && n.role === "replica" && <Waiting node={n} />}</Table.Td>
+        <Table.Td ta="right">
+          {v && n.role === "replica" && i18n.t("{seconds} s", { seconds: Math.round(v.lag_seconds ?? 0) })}
+        </Table.Td>
+        <Table.Td ta="right">{rtt !== undefined && i18n.t("{ms} ms", { ms: Math.round(rtt) })}</Table.Td>
+        <Table.Td>{n.self ? i18n.t("now") : n.told_seconds !== undefined && since(n.told_seconds)}</Table.Td>
+        <Table.Td>
+          <Button
+            size="compact-sm"
+            variant="subtle"
+            aria-expanded={open}
+            aria-label={`${open ? i18n.t("Less") : i18n.t("More")}: ${n.site}, ${n.node}`}
+            onClick={onOpen}
+          >
+            {open ? i18n.t("Less") : i18n.t("More")}
+          </Button>
+        </Table.Td>
+      </Table.Tr>
+      {open && (
+        <Table.Tr>
+          <Table.Td colSpan={7}>
+            <Details node={n} nodes={nodes} />
+          </Table.Td>
+        </Table.Tr>
+      )}
+    </>
   );
 }
 
-// standing says how far this node is behind, and what it has not sent.
-function standing(s: Status): string {
-  if (s.role === "master") return i18n.t("This node, {site}, is one of the masters at head office.", { site: s.site });
-  const lag = Math.round(s.lag_seconds ?? 0);
-  const waiting = s.outbox?.entries ?? 0;
+function Waiting({ node }: { node: FleetNode }) {
+  const { unsent = 0, oldest_unsent: oldest } = node.vitals ?? {};
+  return (
+    <>
+      {unsent.toLocaleString(i18n.locale)}
+      {oldest && unsent > 0 && <Text size="xs">{i18n.t("the first from {time}", { time: ago(oldest) })}</Text>}
+    </>
+  );
+}
+
+function roleOf(n: FleetNode): string {
+  if (n.role === "master") return n.vitals?.leads ? i18n.t("head office, decides") : i18n.t("head office");
+  return n.sync_address ? i18n.t("branch, serves others") : i18n.t("branch");
+}
+
+// since says how old news is: exactly while it is fresh, and else by the clock.
+const since = (seconds: number) =>
+  seconds < 120 ? i18n.t("{seconds} s ago", { seconds: Math.round(seconds) }) : timeOf(seconds);
+
+function summary(nodes: FleetNode[], here: FleetNode): string {
+  if (isCut(here)) {
+    return i18n.t(
+      "{site} is cut off from head office. {n, plural, =0 {No edit waits} one {# edit waits} other {# edits wait}} here to be sent. Of the others you see what was known before.",
+      { site: here.site, n: here.vitals?.unsent ?? 0 },
+    );
+  }
+  const bad = nodes.filter((n) => healthOf(n, here).color === "red").length;
   return i18n.t(
-    "This node, {site}, shows what head office had {lag} s ago. {waiting, plural, =0 {No edit waits} one {# edit waits} other {# edits wait}} to be sent.",
-    { site: s.site, lag, waiting },
+    "{bad, plural, =0 {Every node that was heard of works.} one {# node needs somebody.} other {# nodes need somebody.}}",
+    {
+      bad,
+    },
   );
 }

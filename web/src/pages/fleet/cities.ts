@@ -19,4 +19,4 @@ const cities = new Map(
 );
 
 // place returns where a city is, if it is known, however its accents and spaces are written.
-export const place = (city = ""): Point | undefined => cities.get(key(city));
+export const place = (city = ""): Point | undefined => cities.get(key(city)) ?? cities.get(key(`${city} City`));

@@ -1,20 +1,20 @@
 import { i18n } from "@lingui/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation } from "@tanstack/react-query";
+import { useCallback } from "react";
 import { queries } from "../../api/hooks";
-import { useRecords, useReport } from "../../api/lists";
+import { useEach, useReport } from "../../api/lists";
 import { change, tokenOf } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
 import { BoardColumn } from "./BoardColumn";
-import { fewOf, summed, sumsOf, valueIn, valuesOf } from "./board";
+import { summed, sumsOf, valueIn, valuesOf } from "./board";
 import classes from "./list.module.css";
-import { all, quoted } from "./text";
 
 interface Props {
   entity: Entity;
   by: Field;
   fields: Field[];
-  items: Item[]; // the first of the list
+  items: Item[]; // the first of the list, shown until those of each column are there
   asked: { entity: string; filter: string; sort: string; fields: string };
 }
 
@@ -24,10 +24,8 @@ export function Board({ entity, by, fields, items, asked }: Props) {
   const measure = money ? `count,sum(${money.name}) as total` : "count";
   const report = useReport({ entity: entity.name, filter: asked.filter, group: by.name, measure });
   const sums = sumsOf(report.data);
-  const few = fewOf(sums);
-  const among = `${by.name} in [${few.map(quoted).join(", ")}]`;
-  const rest = useRecords({ ...asked, filter: all(asked.filter, among) }, few.length > 0, 500);
-  const first = [...items, ...(rest.data?.pages.flatMap((p) => p.items) ?? [])];
+  const each = useEach(asked, by.name);
+  const first = each.data?.items ?? items;
   const move = useMutation({
     mutationFn: ({ item, to }: { item: Item; to: string }) =>
       change(entity.name, item.id, tokenOf(item), { [by.name]: to || null }),
@@ -40,6 +38,8 @@ export function Board({ entity, by, fields, items, asked }: Props) {
         autoClose: false,
       }),
   });
+  const { mutate } = move;
+  const onMove = useCallback((item: Item, to: string) => mutate({ item, to }), [mutate]);
   const moving = move.isPending ? move.variables : undefined;
   const place = (item: Item) => (moving?.item.id === item.id ? moving.to : valueIn(item, by));
   return (
@@ -50,8 +50,8 @@ export function Board({ entity, by, fields, items, asked }: Props) {
           {...{ entity, by, value, fields, money, asked, place }}
           sum={sums.get(value)}
           first={first}
-          settled={!rest.isFetching && report.isSuccess}
-          onMove={(item, to) => move.mutate({ item, to })}
+          settled={!each.isFetching && report.isSuccess}
+          onMove={onMove}
         />
       ))}
     </section>

@@ -1,7 +1,7 @@
 import { draggable } from "@atlaskit/pragmatic-drag-and-drop/element/adapter";
 import { i18n } from "@lingui/core";
-import { ActionIcon, Group, Menu } from "@mantine/core";
-import { useEffect, useRef } from "react";
+import { Group, Menu } from "@mantine/core";
+import { memo, useEffect, useRef, useState } from "react";
 import type { Entity, Field, Item } from "../../api/types";
 import { optionsOf } from "../../ui/entry";
 import { choiceOf } from "../../ui/labels";
@@ -21,7 +21,7 @@ interface Props {
   onMove: (item: Item, to: string) => void;
 }
 
-export function BoardCard({ entity, by, fields, item, onMove }: Props) {
+export const BoardCard = memo(({ entity, by, fields, item, onMove }: Props) => {
   const card = useRef<HTMLLIElement>(null);
   useEffect(() => {
     if (card.current) return draggable({ element: card.current, getInitialData: () => ({ card: item }) });
@@ -34,28 +34,7 @@ export function BoardCard({ entity, by, fields, item, onMove }: Props) {
     <li ref={card} className={classes.boardCard}>
       <Group wrap="nowrap" justify="space-between" align="flex-start" gap={4}>
         <TitleLink entity={entity} item={item} />
-        <Menu shadow="md" position="bottom-end">
-          <Menu.Target>
-            <ActionIcon
-              size="sm"
-              variant="subtle"
-              color="gray"
-              aria-label={i18n.t("Move {title} to…", { title: titleOf(entity, item) })}
-            >
-              ⋮
-            </ActionIcon>
-          </Menu.Target>
-          <Menu.Dropdown>
-            <Menu.Label>{i18n.t("Move to…")}</Menu.Label>
-            {optionsOf(by, here || undefined)
-              .filter((o) => o.value !== here)
-              .map((o) => (
-                <Menu.Item key={o.value} onClick={() => onMove(item, o.value)}>
-                  {choiceOf(by, o.value)}
-                </Menu.Item>
-              ))}
-          </Menu.Dropdown>
-        </Menu>
+        <Moves {...{ by, here }} title={titleOf(entity, item)} onMove={(to) => onMove(item, to)} />
       </Group>
       {values
         .filter(({ text }) => text !== "")
@@ -66,5 +45,45 @@ export function BoardCard({ entity, by, fields, item, onMove }: Props) {
           </div>
         ))}
     </li>
+  );
+});
+
+interface MovesProps {
+  by: Field;
+  here: string;
+  title: string;
+  onMove: (to: string) => void;
+}
+
+// Moves offers the other columns, to who does not drag. The menu is made when it is wanted: a board has
+// hundreds of cards.
+function Moves({ by, here, title, onMove }: MovesProps) {
+  const [wanted, setWanted] = useState(false);
+  const button = (
+    <button
+      type="button"
+      className={classes.moves}
+      aria-haspopup="menu"
+      aria-label={i18n.t("Move {title} to…", { title })}
+      onClick={() => setWanted(true)}
+    >
+      ⋮
+    </button>
+  );
+  if (!wanted) return button;
+  return (
+    <Menu defaultOpened shadow="md" position="bottom-end">
+      <Menu.Target>{button}</Menu.Target>
+      <Menu.Dropdown>
+        <Menu.Label>{i18n.t("Move to…")}</Menu.Label>
+        {optionsOf(by, here || undefined)
+          .filter((o) => o.value !== here)
+          .map((o) => (
+            <Menu.Item key={o.value} onClick={() => onMove(o.value)}>
+              {choiceOf(by, o.value)}
+            </Menu.Item>
+          ))}
+      </Menu.Dropdown>
+    </Menu>
   );
 }

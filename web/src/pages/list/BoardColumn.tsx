@@ -4,12 +4,12 @@ import { Button, Text, Title } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
 import { useRecords } from "../../api/lists";
 import type { Entity, Field, Item } from "../../api/types";
+import { all, quoted } from "../../ui/filter/text";
 import { choiceOf } from "../../ui/labels";
 import { textOf } from "../../ui/Value";
 import { BoardCard } from "./BoardCard";
 import type { Sum } from "./board";
 import classes from "./list.module.css";
-import { all, quoted } from "./text";
 
 const step = 20; // cards shown at first, and more at a time
 
@@ -59,17 +59,19 @@ export function BoardColumn({ entity, by, value, fields, money, sum, first, sett
           <BoardCard key={item.id} {...{ entity, by, fields, item, onMove }} />
         ))}
         {(count > items.length || items.length > most) && (
-          <Button
-            size="compact-xs"
-            variant="subtle"
-            loading={records.isFetching}
-            onClick={() => {
-              setMost(most + step);
-              if (own && records.hasNextPage && items.length < most + step) records.fetchNextPage();
-            }}
-          >
-            {i18n.t("Show more")}
-          </Button>
+          <li>
+            <Button
+              size="compact-xs"
+              variant="subtle"
+              loading={records.isFetching}
+              onClick={() => {
+                setMost(most + step);
+                if (own && records.hasNextPage && items.length < most + step) records.fetchNextPage();
+              }}
+            >
+              {i18n.t("Show more")}
+            </Button>
+          </li>
         )}
       </ul>
     </section>

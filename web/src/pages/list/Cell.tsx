@@ -1,8 +1,7 @@
 import { i18n } from "@lingui/core";
-import { Badge } from "@mantine/core";
-import { Link } from "@tanstack/react-router";
 import type { Entity, Field, Item } from "../../api/types";
 import { choiceOf } from "../../ui/labels";
+import { RecordLink } from "../../ui/RecordLink";
 import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
 import classes from "./list.module.css";
@@ -26,9 +25,12 @@ const colours = new Set([
 export function Choice({ field, value }: { field: Field; value: string }) {
   const colour = field.options?.find((o) => o.value === value)?.color ?? "";
   return (
-    <Badge variant="light" color={colours.has(colour) ? colour : "gray"} className={classes.badge}>
+    <span
+      className={classes.badge}
+      style={{ background: `var(--mantine-color-${colours.has(colour) ? colour : "gray"}-light)` }}
+    >
       {choiceOf(field, value)}
-    </Badge>
+    </span>
   );
 }
 
@@ -46,9 +48,9 @@ export function Cell({ field, item }: { field: Field; item: Item }) {
       const to = value as { id: string; title?: string };
       if (!field.target || !to.id) return textOf(field, value);
       return (
-        <Link to="/$entity/$id" params={{ entity: field.target, id: to.id }} className={classes.link}>
+        <RecordLink entity={field.target} id={to.id} className={classes.link}>
           {to.title || i18n.t("not held here")}
-        </Link>
+        </RecordLink>
       );
     }
     default:
@@ -59,8 +61,8 @@ export function Cell({ field, item }: { field: Field; item: Item }) {
 // TitleLink leads to the record. It shows the field, or what people call the record where that is empty.
 export function TitleLink({ entity, item, field }: { entity: Entity; item: Item; field?: Field }) {
   return (
-    <Link to="/$entity/$id" params={{ entity: entity.name, id: item.id }} className={classes.title}>
+    <RecordLink entity={entity.name} id={item.id} className={classes.title}>
       {(field && textOf(field, item[field.name])) || titleOf(entity, item) || i18n.t("no name")}
-    </Link>
+    </RecordLink>
   );
 }

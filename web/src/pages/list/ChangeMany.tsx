@@ -4,9 +4,10 @@ import { type FormEvent, useState } from "react";
 import type { Mass } from "../../api/mass";
 import type { Entity, Field } from "../../api/types";
 import { fault, isEmpty, sent, type Typed, typedOf } from "../../ui/entry";
+import { fieldsOf } from "../../ui/filter/paths";
 import { Input } from "../../ui/Input";
 import { pluralOf } from "../../ui/labels";
-import { fieldsOf } from "./columns";
+import { changeable } from "./columns";
 import { useMass } from "./useMass";
 
 interface Props {
@@ -15,8 +16,6 @@ interface Props {
   count: number;
   onDone: () => void;
 }
-
-export const changeable = (f: Field) => !f.read_only && !f.immutable && f.kind !== "sealed";
 
 // ChangeMany gives a field the same value in many records.
 export function ChangeMany({ entity, mass, count, onDone }: Props) {

@@ -1,9 +1,12 @@
 import { i18n } from "@lingui/core";
 import { Button, Group, Modal, Paper, Text } from "@mantine/core";
-import { useState } from "react";
+import { Suspense, useState } from "react";
 import type { Entity } from "../../api/types";
-import { ChangeMany, DeleteMany } from "./ChangeMany";
+import { lazy } from "../../ui/lazy";
 import type { Selection } from "./selection";
+
+const ChangeMany = lazy(() => import("./ChangeMany").then((m) => ({ default: m.ChangeMany })));
+const DeleteMany = lazy(() => import("./ChangeMany").then((m) => ({ default: m.DeleteMany })));
 
 interface Props {
   entity: Entity;
@@ -51,7 +54,9 @@ export function ChosenBar({ entity, filter, selection, count }: Props) {
         onClose={() => setDoing("")}
         title={i18n.t("Change many records")}
       >
-        <ChangeMany {...what} />
+        <Suspense>
+          <ChangeMany {...what} />
+        </Suspense>
       </Modal>
       <Modal
         lockScroll={false}
@@ -59,7 +64,9 @@ export function ChosenBar({ entity, filter, selection, count }: Props) {
         onClose={() => setDoing("")}
         title={i18n.t("Delete many records")}
       >
-        <DeleteMany {...what} />
+        <Suspense>
+          <DeleteMany {...what} />
+        </Suspense>
       </Modal>
     </Paper>
   );

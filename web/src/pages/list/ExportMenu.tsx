@@ -1,28 +1,26 @@
 import { i18n } from "@lingui/core";
 import { Button, Menu } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
-import { useMutation } from "@tanstack/react-query";
-import { download } from "../../api/download";
+import { Link } from "@tanstack/react-router";
+import { take } from "../../api/download";
+import { useFile } from "../../ui/useFile";
 
 interface Props {
   asked: { entity: string; filter: string; sort: string; fields: string };
   name: string; // of the file, without its ending
 }
 
-// ExportMenu writes what the list shows, all of it, into a file.
+// ExportMenu writes what the list shows, all of it, into a file. Beside it one is imported.
 export function ExportMenu({ asked, name }: Props) {
-  const run = useMutation({
-    mutationFn: (format: string) => download({ ...asked, format }, `${name}.${format}`),
-    onError: (error) =>
-      notifications.show({
-        color: "red",
-        title: i18n.t("No file was written"),
-        message: error.message,
-        autoClose: false,
-      }),
-  });
+  const run = useFile((format: string) => take("export", { ...asked, format, titles: "true" }, `${name}.${format}`));
   return (
     <Menu shadow="md">
+      <Button
+        variant="default"
+        size="xs"
+        renderRoot={(props) => <Link to="/import" search={{ entity: asked.entity } as never} {...props} />}
+      >
+        {i18n.t("Import")}
+      </Button>
       <Menu.Target>
         <Button variant="default" size="xs" loading={run.isPending}>
           {i18n.t("Export")}

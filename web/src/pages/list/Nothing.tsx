@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Code, Group, Stack, Text } from "@mantine/core";
+import { Alert, Button, Group, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { Problem } from "../../api/client";
 import type { Entity } from "../../api/types";
@@ -27,21 +27,23 @@ export function Nothing({ entity, narrowed, onAll }: { entity: Entity; narrowed:
 }
 
 // Trouble says what the node could not do, and offers to try again or to begin anew.
-export function Trouble({ error, onRetry, onReset }: { error: Error; onRetry: () => void; onReset: () => void }) {
-  const { code, item } = error instanceof Problem ? error : { code: "", item: "" };
+export function Trouble({ error, onRetry, onReset }: { error: Error; onRetry: () => void; onReset?: () => void }) {
+  const item = error instanceof Problem && error.item;
   return (
     <Alert color="red" title={i18n.t("This list cannot be shown")}>
       <Text size="sm">
         {item && `${item}: `}
-        {error.message} {code && <Code>{code}</Code>}
+        {error.message}
       </Text>
       <Group mt="sm">
         <Button size="xs" variant="default" onClick={onRetry}>
           {i18n.t("Try again")}
         </Button>
-        <Button size="xs" variant="default" onClick={onReset}>
-          {i18n.t("Show all records")}
-        </Button>
+        {onReset && (
+          <Button size="xs" variant="default" onClick={onReset}>
+            {i18n.t("Show all records")}
+          </Button>
+        )}
       </Group>
     </Alert>
   );

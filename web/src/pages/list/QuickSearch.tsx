@@ -1,13 +1,13 @@
 import { i18n } from "@lingui/core";
 import { CloseButton, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
-import { useEffect, useState } from "react";
+import { useState } from "react";
+import { useEcho } from "../../ui/echo";
 
 // QuickSearch looks for words within the list while they are typed.
 export function QuickSearch({ text, onChange }: { text: string; onChange: (text: string) => void }) {
   const [typed, setTyped] = useState(text);
-  useEffect(() => setTyped(text), [text]);
-  const soon = useDebouncedCallback(onChange, 200);
+  const soon = useDebouncedCallback(useEcho(text, onChange, setTyped), 200);
   const set = (to: string) => {
     setTyped(to);
     soon(to);

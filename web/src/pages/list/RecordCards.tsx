@@ -2,7 +2,6 @@ import { i18n } from "@lingui/core";
 import { Group, Text } from "@mantine/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useRef } from "react";
-import type { Item } from "../../api/types";
 import { pluralOf } from "../../ui/labels";
 import { Cell, TitleLink } from "./Cell";
 import classes from "./list.module.css";
@@ -11,19 +10,17 @@ import type { RecordsShown } from "./RecordTable";
 const most = 4; // values on a card
 
 // RecordCards shows the records of a list on a narrow screen.
-export function RecordCards({ entity, fields, items, more }: RecordsShown) {
+export function RecordCards({ entity, fields, rows: { items, count, show } }: RecordsShown) {
   const scroll = useRef<HTMLDivElement>(null);
   const cards = useVirtualizer({
-    count: items.length,
+    count,
     getScrollElement: () => scroll.current,
     estimateSize: () => 110,
     overscan: 6,
   });
   const drawn = cards.getVirtualItems();
-  const last = drawn.at(-1)?.index ?? 0;
-  useEffect(() => {
-    if (last >= items.length - 20) more();
-  }, [last, items.length, more]);
+  const [from = 0, to = 0] = [drawn[0]?.index, drawn.at(-1)?.index];
+  useEffect(() => show(from, Math.min(to + 20, count - 1)), [from, to, count, show]);
   const values = fields.filter((f) => !entity.title.includes(f.name));
   return (
     <div className={classes.scroll} ref={scroll}>
@@ -33,24 +30,24 @@ export function RecordCards({ entity, fields, items, more }: RecordsShown) {
         aria-label={i18n.t("{what}, a list", { what: pluralOf(entity) })}
       >
         {drawn.map(({ index, start }) => {
-          const item = items[index] as Item;
-          const given = values.filter((f) => item[f.name] !== undefined && item[f.name] !== null);
+          const item = items.get(index);
+          const given = item ? values.filter((f) => item[f.name] !== undefined && item[f.name] !== null) : [];
           return (
             <li
-              key={item.id}
+              key={item?.id ?? index}
               ref={cards.measureElement}
               data-index={index}
               className={`${classes.card} ${classes.placed}`}
               style={{ transform: `translateY(${start}px)` }}
             >
-              <TitleLink entity={entity} item={item} />
+              {item && <TitleLink entity={entity} item={item} />}
               {given.slice(0, most).map((f) => (
                 <Group key={f.name} gap="xs" wrap="nowrap" justify="space-between">
                   <Text size="sm" c="dimmed">
                     {f.label}
                   </Text>
                   <Text size="sm" truncate component="div">
-                    <Cell field={f} item={item} />
+                    {item && <Cell field={f} item={item} />}
                   </Text>
                 </Group>
               ))}

@@ -1,16 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Group, Popover, Stack } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
-import { type FormEvent, type KeyboardEvent, useRef, useState } from "react";
-import { queries } from "../../api/hooks";
-import { change, tokenOf, waiting } from "../../api/records";
+import { Popover } from "@mantine/core";
+import { type KeyboardEvent, Suspense, useRef, useState } from "react";
+import { waiting } from "../../api/records";
 import type { Field, Item } from "../../api/types";
-import { fault, sent, typedOf } from "../../ui/entry";
-import { Input } from "../../ui/Input";
+import { lazy } from "../../ui/lazy";
 import { Cell } from "./Cell";
-import { changeable } from "./ChangeMany";
-import { isNumber } from "./columns";
+import { changeable, isNumber } from "./columns";
 import classes from "./list.module.css";
+
+const CellForm = lazy(() => import("./CellForm").then((m) => ({ default: m.CellForm })));
 
 interface Props {
   entity: string;
@@ -64,46 +62,14 @@ export function ValueCell({ entity, field, item }: Props) {
             <span>{shown}</span>
           </Popover.Target>
           <Popover.Dropdown onDoubleClick={(e) => e.stopPropagation()}>
-            <CellForm entity={entity} field={field} item={item} onClose={close} />
+            <Suspense>
+              <CellForm entity={entity} field={field} item={item} onClose={close} />
+            </Suspense>
           </Popover.Dropdown>
         </Popover>
       ) : (
         shown
       )}
     </td>
-  );
-}
-
-function CellForm({ entity, field, item, onClose }: Props & { onClose: () => void }) {
-  const [typed, setTyped] = useState(() => typedOf(field, item[field.name]));
-  const [tried, setTried] = useState(false);
-  const wrong = fault(field, typed);
-  const save = useMutation({
-    mutationFn: () => change(entity, item.id, tokenOf(item), { [field.name]: sent(field, typed) }),
-    onSuccess: async () => {
-      await queries.invalidateQueries({ queryKey: ["list", entity] });
-      onClose();
-    },
-  });
-  const submit = (event: FormEvent) => {
-    event.preventDefault();
-    setTried(true);
-    if (wrong === "") save.mutate();
-  };
-  return (
-    <form onSubmit={submit}>
-      <Stack gap="xs">
-        <Input field={field} typed={typed} was={item[field.name]} onType={setTyped} error={tried ? wrong : ""} focus />
-        {save.error && <Alert color="red">{save.error.message}</Alert>}
-        <Group gap="xs" justify="flex-end">
-          <Button size="xs" variant="default" onClick={onClose}>
-            {i18n.t("Cancel")}
-          </Button>
-          <Button size="xs" type="submit" loading={save.isPending}>
-            {i18n.t("Save")}
-          </Button>
-        </Group>
-      </Stack>
-    </form>
   );
 }

@@ -20,6 +20,7 @@ const lookOf = (view?: View) => ({
   sort: view?.sort ?? "",
   board: view?.group ?? "",
   q: "",
+  sums: "",
 });
 
 // ViewsMenu opens saved views, and saves what is shown as one.

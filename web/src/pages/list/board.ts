@@ -32,17 +32,3 @@ export function valuesOf(field: Field, sums: Map<string, Sum>): string[] {
 export const summed = (entity: Entity) => entity.fields.find((f) => f.money && !f.retired && f.kind === "decimal");
 
 export const valueIn = (item: Item, field: Field) => String(item[field.name] ?? "");
-
-const together = 300; // records
-
-// fewOf are the values with so few records that one request brings them all.
-export function fewOf(sums: Map<string, Sum>): string[] {
-  const known = [...sums].filter(([value]) => value !== "").sort(([, a], [, b]) => a.count - b.count);
-  const few: string[] = [];
-  let records = 0;
-  for (const [value, sum] of known) {
-    records += sum.count;
-    if (records <= together) few.push(value);
-  }
-  return few;
-}

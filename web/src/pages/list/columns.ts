@@ -1,7 +1,5 @@
-import { i18n } from "@lingui/core";
 import { useLocalStorage } from "@mantine/hooks";
-import type { Entity, Field, Kind } from "../../api/types";
-import { labelOf } from "../../ui/labels";
+import type { Field, Kind } from "../../api/types";
 
 const widths: Partial<Record<Kind, number>> = {
   bool: 90,
@@ -19,19 +17,7 @@ export const widthOf = (field: Field) => widths[field.kind] ?? 200;
 
 export const isNumber = (field: Field) => field.kind === "integer" || field.kind === "decimal";
 
-// fieldsOf returns what a list of the entity can show.
-export function fieldsOf(entity: Entity): Field[] {
-  const instant = (id: number, name: string, label: string): Field => ({
-    id,
-    name,
-    label,
-    kind: "instant",
-    read_only: true,
-  });
-  const own = entity.fields.filter((f) => !f.retired).map((f) => ({ ...f, label: labelOf(f) }));
-  const common = [instant(1, "created_at", i18n.t("Created")), instant(3, "updated_at", i18n.t("Changed"))];
-  return [...own, ...common.filter((f) => !own.some((o) => o.name === f.name))];
-}
+export const changeable = (f: Field) => !f.read_only && !f.immutable && f.kind !== "sealed";
 
 // named returns the fields of these names that there are, in this order.
 export const named = (fields: Field[], names: string[]) =>

@@ -8,10 +8,11 @@ export interface Look {
   sort: string; // "name,-close_date"
   fields: string; // columns; "": those that are remembered here
   q: string; // words that are looked for within the list
-  board: string; // choice field by which the records stand in columns; "": a table
+  board: string; // choice field by which the records stand in columns, or address by which on a map; "": a table
+  sums: string; // field by whose values the records are added up; "": they are shown one by one
 }
 
-const empty: Look = { view: "", filter: "", sort: "", fields: "", q: "", board: "" };
+const empty: Look = { view: "", filter: "", sort: "", fields: "", q: "", board: "", sums: "" };
 
 export type Change = (part: Partial<Look>, replace?: boolean) => void;
 
@@ -27,6 +28,7 @@ export function useLook(): [Look, Change] {
         to: ".",
         search: ((old: Record<string, unknown>) => searchOf({ ...lookOf(old), ...part })) as never,
         replace,
+        resetScroll: false,
       });
     },
     [navigate],

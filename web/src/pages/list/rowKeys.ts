@@ -1,25 +1,66 @@
-import type { KeyboardEvent } from "react";
+import { type KeyboardEvent, type RefObject, useEffect, useRef } from "react";
 
-const steps: Record<string, [rows: number, cells: number]> = {
-  ArrowUp: [-1, 0],
-  ArrowDown: [1, 0],
-  ArrowLeft: [0, -1],
-  ArrowRight: [0, 1],
-};
+interface Place {
+  row: number; // index of the record
+  cell: number;
+}
 
-// stepCell moves the focus to the next cell in the direction of an arrow key.
-export function stepCell(event: KeyboardEvent<HTMLElement>, reveal: (index: number) => void) {
-  const [rows, cells] = steps[event.key] ?? [0, 0];
-  const from = event.target as HTMLElement;
-  const cell = from.closest("td");
-  const typing = from.matches("input:not([type=checkbox]), textarea, [role=combobox]");
-  if ((rows === 0 && cells === 0) || !cell || typing || !event.currentTarget.contains(from)) return;
-  const row = cell.parentElement;
-  const to = rows < 0 ? row?.previousElementSibling : rows > 0 ? row?.nextElementSibling : row;
-  const next = to?.children[cell.cellIndex + cells];
-  if (!(next instanceof HTMLElement) || !to?.ariaRowIndex) return;
-  event.preventDefault();
-  if (rows !== 0) reveal(Number(to.ariaRowIndex) - 2);
-  const inside = next.hasAttribute("tabindex") ? next : next.querySelector<HTMLElement>("a, input");
-  inside?.focus({ preventScroll: rows !== 0 });
+// stepped is where a key leads from a cell of a list of so many records, of which some fit the screen.
+export function stepped(key: string, { row, cell }: Place, count: number, screen: number): Place | undefined {
+  const to = (next: number) => ({ row: Math.min(Math.max(next, 0), count - 1), cell });
+  switch (key) {
+    case "ArrowUp":
+      return to(row - 1);
+    case "ArrowDown":
+      return to(row + 1);
+    case "PageUp":
+      return to(row - screen);
+    case "PageDown":
+      return to(row + screen);
+    case "Home":
+      return to(0);
+    case "End":
+      return to(count - 1);
+    case "ArrowLeft":
+      return { row, cell: cell - 1 };
+    case "ArrowRight":
+      return { row, cell: cell + 1 };
+    default:
+      return undefined;
+  }
+}
+
+// useRowKeys moves the focus through the cells of a table of which only some rows are drawn.
+export function useRowKeys(
+  table: RefObject<HTMLElement | null>,
+  count: number,
+  screen: number, // rows
+  reveal: (row: number) => void,
+) {
+  const wanted = useRef<Place>(undefined);
+  const follow = () => {
+    const place = wanted.current;
+    const row = place && table.current?.querySelector<HTMLTableRowElement>(`tr[aria-rowindex="${place.row + 2}"]`);
+    if (!row) return;
+    const cell = row.cells[row.ariaBusy ? 0 : place.cell];
+    const inside = cell?.hasAttribute("tabindex") ? cell : cell?.querySelector<HTMLElement>("a, input");
+    inside?.focus({ preventScroll: true });
+    if (!row.ariaBusy) wanted.current = undefined; // else the record is still to come
+  };
+  useEffect(follow); // the row may be drawn only now
+  return (event: KeyboardEvent<HTMLElement>) => {
+    const from = event.target as HTMLElement;
+    const cell = from.closest("td");
+    const row = cell?.closest("tr");
+    const typing = from.matches("input:not([type=checkbox]), textarea, [role=combobox]");
+    if (!cell || !row?.ariaRowIndex || typing || event.ctrlKey || event.altKey || event.metaKey) return;
+    if (!event.currentTarget.contains(from)) return; // it is in a form above the table
+    const place = wanted.current ?? { row: Number(row.ariaRowIndex) - 2, cell: cell.cellIndex };
+    const next = stepped(event.key, place, count, screen);
+    if (!next || next.cell < 0) return;
+    event.preventDefault();
+    wanted.current = next;
+    if (next.row !== place.row) reveal(next.row);
+    follow();
+  };
 }

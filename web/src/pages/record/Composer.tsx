@@ -4,13 +4,18 @@ import { useState } from "react";
 import { queries } from "../../api/hooks";
 import { create } from "../../api/records";
 import type { Entity } from "../../api/types";
+import { useDraft } from "../../ui/draft";
 import { sent, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { useDraft } from "./draft";
 import { fieldsOf } from "./Fields";
 import { type Faults, faultsBy } from "./faults";
 
-const asks: Record<string, string[]> = { note: [], call: ["direction", "result"], task: ["due_date"] };
+const asks: Record<string, string[]> = {
+  note: [],
+  call: ["direction", "result"],
+  task: ["due_date"],
+  meeting: ["at", "duration_minutes", "location"],
+};
 
 // split makes a subject of the first line of a text, and a body of all of it if there is more.
 export function split(text: string): { subject: string; body?: string } {
@@ -38,8 +43,8 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
       const more = fields.filter((f) => draft.typed[f.name]).map((f) => [f.name, sent(f, draft.typed[f.name] ?? null)]);
       const at = new Date().toISOString();
       await create("activity", { kind, at, [of]: id, ...split(text), ...Object.fromEntries(more) });
-      draft.drop();
-      await queries.invalidateQueries({ queryKey: ["item", of, id, "overview"] });
+      draft.dropSent(draft.typed);
+      await queries.invalidateQueries({ queryKey: ["item", of, id] });
     } catch (error) {
       setFaults(faultsBy(activity, error));
     } finally {
@@ -47,7 +52,12 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
     }
   };
 
-  const labels: Record<string, string> = { note: i18n.t("Note"), call: i18n.t("Call"), task: i18n.t("Task") };
+  const labels: Record<string, string> = {
+    note: i18n.t("Note"),
+    call: i18n.t("Call"),
+    task: i18n.t("Task"),
+    meeting: i18n.t("Meeting"),
+  };
   return (
     <Stack
       gap="xs"

@@ -1,11 +1,14 @@
 import { i18n } from "@lingui/core";
-import { Button, Group, Text, UnstyledButton } from "@mantine/core";
+import { Text, UnstyledButton } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import type { KeyboardEvent } from "react";
 import { type Note, tokenOf } from "../../api/records";
 import type { Field, Item } from "../../api/types";
-import { isLong, typedOf } from "../../ui/entry";
+import { fault, isLong, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
 import { textOf, Value } from "../../ui/Value";
-import { differs, type Editing, editButton, mayEdit } from "./editing";
+import { Compare } from "./Compare";
+import { type Editing, editButton, isOvertaken, mayEdit } from "./editing";
 import { OtherValue } from "./OtherValue";
 import css from "./record.module.css";
 import { Sealed } from "./Sealed";
@@ -27,6 +30,7 @@ export function FieldRow({ field, item, editing, notes, waits, first }: Props) {
   if (editing.open(field)) {
     return (
       <div className={wide}>
+        <dt hidden>{field.label}</dt>
         <FieldInput
           field={field}
           item={item}
@@ -73,27 +77,39 @@ function FieldInput({ field, item, editing, focus }: Pick<Props, "field" | "item
   const { draft } = editing;
   const value = item[field.name];
   const before = field.name in draft.typed ? draft.before[field.name] : value;
-  const overtaken = field.kind !== "sealed" && differs(field, typedOf(field, value), before);
+  const typed = draft.typed[field.name] ?? typedOf(field, value);
+  const [rested] = useDebouncedValue(typed, 700); // nobody is told that half an address is none
+  const wrong = rested === typed && field.name in draft.typed ? fault(field, typed) : "";
+  const onKeyDown = (event: KeyboardEvent) => {
+    const list = (event.target as HTMLElement).getAttribute("aria-expanded") === "true";
+    if (event.key !== "Escape" || list || event.defaultPrevented) return;
+    event.preventDefault();
+    editing.end(field);
+  };
   return (
-    <>
+    <dd className={css.input} onKeyDown={onKeyDown}>
       <Input
         field={field}
-        typed={draft.typed[field.name] ?? typedOf(field, value)}
+        typed={typed}
         onType={(typed) => draft.type(field, typed, tokenOf(item), value)}
         was={before}
-        error={editing.faults[field.name]}
+        error={editing.faults[field.name] ?? wrong}
         focus={focus}
       />
-      {overtaken && (
-        <Group gap="xs">
-          <Text size="sm">
-            {i18n.t("While you typed, this became: {value}", { value: textOf(field, value) || i18n.t("empty") })}
-          </Text>
-          <Button size="compact-xs" variant="light" onClick={() => editing.end(field)}>
-            {i18n.t("Take that")}
-          </Button>
-        </Group>
+      {isOvertaken(field, item, draft) && (
+        <Compare
+          field={field}
+          item={item}
+          before={before}
+          mine={typed}
+          onTake={() => editing.end(field)}
+          onKeep={(both) => {
+            if (both !== undefined) draft.type(field, both);
+            draft.see(field, value);
+            editing.forgive(field);
+          }}
+        />
       )}
-    </>
+    </dd>
   );
 }

@@ -1,10 +1,12 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
+import { Alert, Anchor, Badge, Button, Group, Skeleton, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
+import { Link } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { queries } from "../../api/hooks";
-import { undo, usePeople } from "../../api/records";
+import { undo, usePeople, useSites } from "../../api/records";
 import type { Entity } from "../../api/types";
+import { useMay } from "../../api/who";
 import { textOf } from "../../ui/Value";
 import css from "./record.module.css";
 
@@ -54,12 +56,9 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
     queryKey: ["item", entity.name, id, "history"],
     queryFn: ({ signal }) => get<{ items: Step[]; since?: string }>(`${entity.name}/${id}/history`, {}, signal),
   });
-  const nodes = useQuery({
-    queryKey: ["nodes", "sites"],
-    queryFn: ({ signal }) => get<{ items: { node: number; site: string }[] }>("nodes", {}, signal),
-    staleTime: 600_000,
-  });
+  const site = useSites();
   const name = usePeople();
+  const audits = useMay("audit");
   const back = useMutation({
     mutationFn: undo,
     onSettled: () => queries.invalidateQueries({ queryKey: ["item", entity.name, id] }),
@@ -73,7 +72,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
   return (
     <Stack gap="sm" component="ol" p={0} m={0}>
       {back.error && <Alert color="red">{back.error.message}</Alert>}
-      {back.data?.left.map((l) => (
+      {back.data?.left?.map((l) => (
         <Alert key={l.message + l.field} color="yellow">
           {l.message}
         </Alert>
@@ -90,7 +89,7 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
               <b>{name(edit.by)}</b>{" "}
               <Text span c="dimmed" size="sm">
                 {new Date(edit.at).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" })}
-                {edit.node ? ` · ${nodes.data?.items.find((n) => n.node === edit.node)?.site ?? `#${edit.node}`}` : ""}
+                {edit.node ? ` · ${site(edit.node)}` : ""}
               </Text>
             </Text>
             {edit.pending && (
@@ -120,6 +119,13 @@ export function History({ entity, id }: { entity: Entity; id: string }) {
           ))}
         </Stack>
       ))}
+      {audits && (
+        <Text component="li" size="sm" className={css.event}>
+          <Anchor component={Link} to="/admin/audit" search={{ record: id, entity: entity.name } as never}>
+            {i18n.t("Who has seen this?")}
+          </Anchor>
+        </Text>
+      )}
       {past.data.since && (
         <Text component="li" size="sm" c="dimmed" className={css.event}>
           {i18n.t("What is older than {date} is kept at head office.", {

@@ -5,9 +5,9 @@ import { useState } from "react";
 import { queries, useEntity, useSchema } from "../../api/hooks";
 import { createOnce, newID } from "../../api/records";
 import type { Entity, Field } from "../../api/types";
+import { useDraft } from "../../ui/draft";
 import { isEmpty, isLong, localMinute, sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { useDraft } from "./draft";
 import { madeHere } from "./editing";
 import { fieldsOf } from "./Fields";
 import { type Faults, faultsBy, faultsOf } from "./faults";
@@ -85,9 +85,7 @@ function NewRecord({ entity }: { entity: Entity }) {
       }}
     >
       <Stack gap="md">
-        <Title order={1} size="h2">
-          {i18n.t("New: {what}", { what: entity.label })}
-        </Title>
+        <Title order={1}>{i18n.t("New: {what}", { what: entity.label })}</Title>
         <Likenesses entity={entity} typed={typed} />
         {sections.map((section, i) => (
           <Paper key={section.label} component="section" withBorder p="md" aria-label={section.label}>

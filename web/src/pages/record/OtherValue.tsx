@@ -5,6 +5,7 @@ import { queries } from "../../api/hooks";
 import { type Note, settle, usePeople } from "../../api/records";
 import type { Field } from "../../api/types";
 import { textOf } from "../../ui/Value";
+import css from "./record.module.css";
 
 // OtherValue shows what another edit wanted a field to be, which lost or waits for review.
 export function OtherValue({ note, field }: { note: Note; field: Field }) {
@@ -25,6 +26,7 @@ export function OtherValue({ note, field }: { note: Note; field: Field }) {
     <Alert
       id={`note-${note.id}`}
       color="orange"
+      classNames={{ label: css.title }}
       p="xs"
       mt={4}
       title={note.kind === "parked" ? i18n.t("Waits for review") : i18n.t("In conflict")}

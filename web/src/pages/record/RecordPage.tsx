@@ -1,22 +1,33 @@
 import { i18n } from "@lingui/core";
-import { Alert, Badge, Button, Grid, Group, Skeleton, Stack, Tabs, Text, Title } from "@mantine/core";
+import { Alert, Button, Grid, Skeleton, Stack, Tabs, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useParams } from "@tanstack/react-router";
-import { type KeyboardEvent, useEffect } from "react";
+import { type KeyboardEvent, Suspense, useEffect } from "react";
+import { useAnnex } from "../../api/annex";
 import { Problem } from "../../api/client";
 import { queries, useEntity, useItem, useSchema } from "../../api/hooks";
-import { remove, restore, tokenOf, useNotes } from "../../api/records";
+import { restore } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
+import { Deferred } from "../../ui/Deferred";
+import { useDraft } from "../../ui/draft";
+import { lazy } from "../../ui/lazy";
 import { titleOf } from "../../ui/title";
 import { Customer } from "./Customer";
+import { lineOf } from "./document";
 import { useEditing } from "./editing";
-import { Fields } from "./Fields";
-import { History } from "./History";
-import { Lines, lineOf } from "./Lines";
-import { NextSteps } from "./NextSteps";
+import { Fields, fieldsOf } from "./Fields";
+import { Files } from "./Files";
+import { Head } from "./Head";
+import { Invite, Messages } from "./Portal";
 import { Related } from "./Related";
+import css from "./record.module.css";
 import { SaveBar } from "./SaveBar";
 import { Standing } from "./Standing";
+import { Story, told } from "./Story";
+
+// What only some records have, or not everybody opens, is read when it is wanted.
+const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
+const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 
 const customers = new Set(["account", "contact"]);
 const inOverview = new Set(["contact", "opportunity", "order", "invoice", "case", "feedback", "activity"]);
@@ -29,7 +40,7 @@ export function RecordPage() {
   if (schema.data && !entity)
     return <Alert color="red">{i18n.t("There is nothing called {name} here.", { name })}</Alert>;
   if (item.error instanceof Problem && item.error.code === "deleted" && entity)
-    return <Deleted entity={entity} id={id} />;
+    return <Deleted key={id} entity={entity} id={id} />;
   if (item.error && !item.data)
     return (
       <Alert color="red" title={i18n.t("This cannot be shown")}>
@@ -42,7 +53,7 @@ export function RecordPage() {
 
 function Record({ entity, item }: { entity: Entity; item: Item }) {
   const editing = useEditing(entity, item);
-  const notes = useNotes(item.id).data ?? [];
+  const { attention: notes, error } = useAnnex(entity.name, item.id);
   const title = titleOf(entity, item) || entity.label;
   useEffect(() => {
     document.title = `${title} · Tradepost`;
@@ -58,7 +69,6 @@ function Record({ entity, item }: { entity: Entity; item: Item }) {
       event.preventDefault();
       editing.save();
     }
-    if (event.key === "Escape" && !editing.all && !event.defaultPrevented) editing.end();
   };
   const fields = <Fields entity={entity} item={item} editing={editing} notes={notes} />;
   const line = lineOf(useSchema().data?.entities ?? [], entity.name);
@@ -69,36 +79,60 @@ function Record({ entity, item }: { entity: Entity; item: Item }) {
     <Stack gap="md" onKeyDown={onKeyDown}>
       <Head entity={entity} item={item} title={title} onEdit={() => editing.begin()} />
       <Standing item={item} editing={editing} notes={notes} />
+      {error && (
+        <Alert color="red" title={i18n.t("Files and conflicts cannot be shown")}>
+          {error.message}
+        </Alert>
+      )}
+      {entity.name === "contact" && <Invite id={item.id} />}
+      {entity.name === "case" && <Messages id={item.id} />}
       {notes
         .filter((n) => !n.field)
         .map((n) => (
-          <Alert key={n.id} color="orange" title={i18n.t("Somebody has to look at this")}>
+          <Alert
+            key={n.id}
+            color="orange"
+            classNames={{ label: css.title }}
+            title={i18n.t("Somebody has to look at this")}
+          >
             {n.message}
           </Alert>
         ))}
-      {line && <Lines document={entity} id={item.id} line={line} />}
-      <Grid>
-        <Grid.Col span={{ base: 12, lg: 7 }}>
-          <Stack gap="md">{main || fields}</Stack>
-        </Grid.Col>
-        <Grid.Col span={{ base: 12, lg: 5 }}>
-          <Stack gap="md">
-            {main && fields}
-            <Tabs defaultValue="related" keepMounted={false}>
-              <Tabs.List mb="sm">
-                <Tabs.Tab value="related">{i18n.t("Related")}</Tabs.Tab>
-                <Tabs.Tab value="history">{i18n.t("History")}</Tabs.Tab>
-              </Tabs.List>
-              <Tabs.Panel value="related">
-                <Related entity={entity} id={item.id} title={title} but={shown} />
-              </Tabs.Panel>
-              <Tabs.Panel value="history">
-                <History entity={entity} id={item.id} />
-              </Tabs.Panel>
-            </Tabs>
-          </Stack>
-        </Grid.Col>
-      </Grid>
+      {line && (
+        <Suspense fallback={<Skeleton height={160} />}>
+          <Lines document={entity} item={item} line={line} />
+        </Suspense>
+      )}
+      <Deferred>
+        <Grid>
+          <Grid.Col span={{ base: 12, lg: 7 }}>
+            <Stack gap="md">
+              {main || fields}
+              {told.has(entity.name) && <Story entity={entity.name} id={item.id} />}
+              <Files entity={entity.name} id={item.id} />
+            </Stack>
+          </Grid.Col>
+          <Grid.Col span={{ base: 12, lg: 5 }}>
+            <Stack gap="md">
+              {main && fields}
+              <Tabs defaultValue="related" keepMounted={false}>
+                <Tabs.List mb="sm">
+                  <Tabs.Tab value="related">{i18n.t("Related")}</Tabs.Tab>
+                  <Tabs.Tab value="history">{i18n.t("History")}</Tabs.Tab>
+                </Tabs.List>
+                <Tabs.Panel value="related">
+                  <Related entity={entity} id={item.id} title={title} but={shown} />
+                </Tabs.Panel>
+                <Tabs.Panel value="history">
+                  <Suspense>
+                    <History entity={entity} id={item.id} />
+                  </Suspense>
+                </Tabs.Panel>
+              </Tabs>
+            </Stack>
+          </Grid.Col>
+        </Grid>
+      </Deferred>
       {typing && (
         <SaveBar
           onSave={editing.save}
@@ -112,54 +146,29 @@ function Record({ entity, item }: { entity: Entity; item: Item }) {
   );
 }
 
-function Head({ entity, item, title, onEdit }: { entity: Entity; item: Item; title: string; onEdit: () => void }) {
-  const gone = useMutation({
-    mutationFn: () => remove(entity.name, item.id, tokenOf(item)),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ["item", entity.name, item.id] }),
-  });
-  return (
-    <Group justify="space-between" align="start">
-      <div>
-        <Badge variant="light" tt="none">
-          {entity.label}
-        </Badge>
-        <Title order={1} size="h2">
-          {title}
-        </Title>
-      </div>
-      <Group gap="xs">
-        <NextSteps entity={entity.name} id={item.id} />
-        <Button variant="default" onClick={onEdit}>
-          {i18n.t("Edit")}
-        </Button>
-        <Button variant="subtle" color="red" loading={gone.isPending} onClick={() => gone.mutate()}>
-          {i18n.t("Delete")}
-        </Button>
-      </Group>
-      {gone.error && (
-        <Text c="red" role="alert">
-          {gone.error.message}
-        </Text>
-      )}
-    </Group>
-  );
-}
-
 function Deleted({ entity, id }: { entity: Entity; id: string }) {
+  const typed = fieldsOf(entity, Object.keys(useDraft(`${entity.name}/${id}`).typed));
   const back = useMutation({
     mutationFn: () => restore(entity.name, id),
     onSuccess: () => queries.invalidateQueries({ queryKey: ["item", entity.name, id] }),
   });
   return (
     <>
-      <Title order={1} size="h2" mb="md">
+      <Title order={1} mb="md">
         {entity.label}
       </Title>
       <Alert title={i18n.t("This is deleted")} role="status">
         <Text size="sm" mb="sm">
           {i18n.t("It can be brought back for 60 days, with all that belongs to it.")}
         </Text>
-        <Button onClick={() => back.mutate()} loading={back.isPending} autoFocus>
+        {typed.length > 0 && (
+          <Text size="sm" mb="sm">
+            {i18n.t("What you have typed is kept, and is there again then: {fields}.", {
+              fields: typed.map((f) => f.label).join(", "),
+            })}
+          </Text>
+        )}
+        <Button onClick={() => back.mutate()} loading={back.isPending}>
           {i18n.t("Undo")}
         </Button>
         {back.error && <Text c="red">{back.error.message}</Text>}

@@ -12,10 +12,12 @@ interface Relation {
   field: Field;
 }
 
+const ownPlace = new Set(["file", "file_part"]); // on the page
+
 // relationsOf are the ways in which records of other entities belong to one of this entity.
 export function relationsOf(entities: Entity[], name: string): Relation[] {
   return entities
-    .filter((entity) => !entity.system)
+    .filter((entity) => !entity.system && !ownPlace.has(entity.name))
     .flatMap((entity) =>
       entity.fields
         .filter((f) => f.kind === "link" && f.target === name && !f.retired && f.name !== "owner")

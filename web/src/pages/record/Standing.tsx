@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import { Anchor, Button, Group, Text } from "@mantine/core";
+import { Alert, Anchor, Button, Group, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useStatus } from "../../api/hooks";
 import { type Note, usePeople, waiting } from "../../api/records";
@@ -27,10 +27,20 @@ export function Standing({ item, editing, notes }: { item: Item; editing: Editin
           })}
         </Anchor>
       )}
+      {editing.bringBack && (
+        <Button size="compact-sm" variant="subtle" onClick={editing.bringBack}>
+          {i18n.t("Bring back what you discarded")}
+        </Button>
+      )}
       {done && (
         <Button size="compact-sm" variant="light" onClick={editing.takeBack}>
           {i18n.t("Undo")}
         </Button>
+      )}
+      {editing.refusal && (
+        <Alert color="red" p="xs" w="100%" title={i18n.t("This could not be undone")}>
+          {editing.refusal}
+        </Alert>
       )}
     </Group>
   );

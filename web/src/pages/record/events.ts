@@ -5,8 +5,11 @@ import type { Item } from "../../api/types";
 export interface Event {
   at: string;
   item: Item;
-  entity: "activity" | "case" | "order" | "feedback";
+  entity: "activity" | "case" | "order" | "feedback" | "stage_change";
 }
+
+// channelOf is the way on which something happened: a kind of activity, or another entity.
+export const channelOf = ({ entity, item }: Event): string => (entity === "activity" ? String(item.kind) : entity);
 
 // eventsOf puts what an overview knows of a customer into one order, the newest first.
 export function eventsOf(o: Pick<Overview, "activities" | "cases" | "orders" | "feedback">): Event[] {

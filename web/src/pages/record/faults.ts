@@ -19,11 +19,11 @@ export function faultsBy(entity: Entity, error: unknown): Faults {
   if (error.code === "unreachable") {
     return { "": i18n.t("The node does not answer. What you have typed is kept: try again in a moment.") };
   }
-  const [said = "", ...rest] = error.message.split(": ");
+  const [said = "", ...rest] = error.detail.split(": ");
   for (const name of [error.item.split(".").at(-1), said]) {
     if (entity.fields.some((f) => f.name === name)) {
-      return { [name as string]: name === said && rest.length ? rest.join(": ") : error.message };
+      return { [name as string]: name === said && rest.length ? rest.join(": ") : error.detail };
     }
   }
-  return { "": `${error.message} (${error.code})` };
+  return { "": error.message };
 }

@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import type { Point } from "./cities";
+import { spread } from "./spread";
+
+test("near cities are drawn apart, far ones where they are", () => {
+  const points: Point[] = [
+    [100, 100],
+    [103, 100],
+    [103, 100],
+    [500, 300],
+  ];
+  const out = spread(points, 20);
+  expect(out[3]).toEqual([500, 300]);
+  for (const [i, a] of out.entries()) {
+    for (const b of out.slice(i + 1)) expect(Math.hypot(a[0] - b[0], a[1] - b[1])).toBeGreaterThan(19.9);
+  }
+  expect(points[0]).toEqual([100, 100]);
+});

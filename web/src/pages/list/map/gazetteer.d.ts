@@ -1,0 +1,4 @@
+declare module "virtual:gazetteer" {
+  const lines: string;
+  export default lines;
+}

@@ -1,0 +1,54 @@
+import { i18n } from "@lingui/core";
+import { expect, test } from "vitest";
+import { shifted } from "../../ui/shifted";
+import { isBlank, opsOf, pasted, rowsOf } from "./rows";
+
+i18n.loadAndActivate({ locale: "en", messages: {} });
+
+test.each([
+  ["0.1", "10"],
+  ["0.125", "12.5"],
+  ["0.0005", "0.05"],
+  ["1", "100"],
+  ["0", "0"],
+])("a discount of %s is %s percent, and back", (fraction, percent) => {
+  expect([shifted(fraction, 2), shifted(percent, -2)]).toEqual([percent, fraction]);
+});
+
+test("rows of a spreadsheet become lines, without its headings", () => {
+  expect(pasted("Item\tQty\tPrice\nTubes\t3\t€ 1,200.50\nOF-105\tStaplers, red\t2\n")).toEqual([
+    { name: "Tubes", quantity: "3", unit_price: "1,200.50" },
+    { name: "OF-105", description: "Staplers, red", quantity: "2" },
+  ]);
+  expect(pasted("Staplers")).toBeUndefined();
+});
+
+test("lines keep their order, and only what has changed is sent", () => {
+  const item = (id: string, line_number: number) => ({ id, entity: "order_line", token: "t", line_number });
+  const items = [item("a", 1), item("b", 2)];
+  const typed = {
+    order: ["b", "n", "a"],
+    "n.quantity": "2",
+    "n.description": "Freight",
+    "a.discount": "5",
+    "a.seen": "t",
+  };
+  expect(rowsOf(items, { typed }).map((row) => row.key)).toEqual(["b", "n", "a"]);
+  const field = (name: string, kind = "decimal") => ({ id: 1, name, label: name, kind });
+  const line = {
+    name: "order_line",
+    fields: [field("line_number", "integer"), field("quantity"), field("discount"), field("description", "text")],
+  };
+  const { ops } = opsOf({ document: "order", id: "o", line: line as never, currency: "EUR" }, items, { typed });
+  expect(ops).toEqual([
+    { op: "patch", entity: "order_line", record: "b", seen: "t", fields: { line_number: 1 } },
+    {
+      op: "create",
+      entity: "order_line",
+      record: "n",
+      fields: { order: "o", quantity: "2", description: "Freight", line_number: 2 },
+    },
+    { op: "patch", entity: "order_line", record: "a", seen: "t", fields: { discount: "0.05", line_number: 3 } },
+  ]);
+  expect(isBlank({ key: "x", typed: { quantity: "1", tax_rate: "20" } })).toBe(true);
+});

@@ -1,0 +1,17 @@
+import { i18n } from "@lingui/core";
+import { expect, test } from "vitest";
+import { stepsOf } from "./steps";
+
+i18n.loadAndActivate({ locale: "en", messages: {} });
+
+test.each([
+  ["quote", { status: "draft" }, ["order", "send", "print"]],
+  ["order", { status: "draft" }, ["confirm"]],
+  ["order", { status: "confirmed", shipment_status: "partly" }, ["ship", "invoice", "return"]],
+  ["order", { status: "shipped", shipment_status: "all", invoice_status: "all" }, ["return"]],
+  ["invoice", { status: "issued", payment_status: "open" }, ["pay", "print", "credit"]],
+  ["invoice", { status: "issued", payment_status: "settled" }, ["print", "credit"]],
+  ["order", { status: "cancelled" }, []],
+])("%s %o goes on with %o", (entity, item, actions) => {
+  expect(stepsOf(entity, item as never).actions).toEqual(actions);
+});
