@@ -5,12 +5,30 @@ PACKAGES = ./...
 FUZZTIME ?= 10s
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 
-.PHONY: all build web demo test test-web screenshots proof check check-web format vet lint layers race mutants fuzz sim bench clean
+.PHONY: all build packages image web demo test test-web screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
 
 all: check test
 
 build: web
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
+
+# A deb and an rpm in dist/; GOARCH=arm64 for another processor. Without a tag, versions rise with the commits.
+NFPM ?= env -u GOARCH $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+PACKAGE_VERSION ?= $(subst -,.,$(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo 0.0.$$(git rev-list --count HEAD))))
+packages: build
+	mkdir -p dist
+	for kind in deb rpm; do \
+	  PACKAGE_VERSION=$(PACKAGE_VERSION) PACKAGE_ARCH=$$($(GO) env GOARCH) $(NFPM) package -f packaging/nfpm.yaml -p $$kind -t dist || exit 1; \
+	done
+
+# The container image tradepost:VERSION, by docker, podman or buildah.
+BUILDER ?= docker
+CA_BUNDLE ?= /etc/ssl/certs/ca-certificates.crt
+image: build
+	mkdir -p dist/image/writable/tmp dist/image/writable/var/lib/tradepost
+	install -m 0755 tradepost dist/image/
+	install -m 0644 $(CA_BUNDLE) dist/image/ca-certificates.crt
+	$(BUILDER) build -f packaging/Containerfile -t tradepost:$(VERSION) dist/image
 
 # The browser app. npm fetches what it is built with; the files go into the program.
 web: web/dist/index.html
@@ -25,8 +43,9 @@ web/dist/index.html: web/node_modules/.package-lock.json $(shell find web/src we
 demo: build
 	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
 
+# Tests make many small clusters that live for seconds: collecting garbage less often saves time.
 test: web
-	$(GO) test -vet=off -timeout 14m $(PACKAGES) # make vet looks at them
+	GOGC=400 $(GO) test -vet=off -timeout 25m $(PACKAGES) # make vet looks at them
 	cd openidtest && $(GO) test ./...
 	cd web && npm test
 
@@ -43,7 +62,7 @@ screenshots: web
 proof:
 	$(GO) test -count 1 -v -run 'TestSealed_OnNoDisk|TestRights_EveryChannelAgrees|TestVerify_Finds|TestAudit_Proof' ./processtest ./httpapi ./audit ./cmd/tradepost
 
-check: format vet lint layers check-web
+check: format vet lint layers dashboards check-web
 
 # Extracting finds texts that are in no catalogue yet; compiling fails for each that is not translated.
 check-web: web/node_modules/.package-lock.json
@@ -60,6 +79,10 @@ lint:
 
 layers:
 	$(GO) test -run 'TestLayers|TestPackageDocs' .
+
+# The generated dashboards against Grafana's schemas.
+dashboards:
+	$(GO) test -tags grafana -run TestDashboards_Schema ./monitor
 
 race:
 	$(GO) test -race -timeout 40m $(PACKAGES)
@@ -85,5 +108,9 @@ sim:
 bench:
 	cd bench && $(GO) run . $(BENCHFLAGS)
 
+# How fast the browser app answers before a node with 500,000 records. The first run fills the node.
+bench-web: web
+	cd web && npm run bench
+
 clean:
-	rm -rf tradepost web/dist/*
+	rm -rf tradepost dist web/dist/*
