@@ -30,13 +30,13 @@ func (pl Place) ports(n int) ([]string, error) {
 	return out, nil
 }
 
+// idleAtMost is how long a client keeps a connection that it does not use. A node closes one that has
+// asked nothing in its first 10 s, and a write that is sent at that moment fails.
+const idleAtMost = 4 * time.Second
+
 // client returns an HTTP client of somebody who stands there.
 func (pl Place) client(timeout time.Duration) *http.Client {
-	c := &http.Client{Timeout: timeout}
-	if pl.Dial != nil {
-		c.Transport = &http.Transport{DialContext: pl.Dial, MaxIdleConnsPerHost: 16}
-	}
-	return c
+	return &http.Client{Timeout: timeout, Transport: &http.Transport{DialContext: pl.Dial, MaxIdleConnsPerHost: 16, IdleConnTimeout: idleAtMost}}
 }
 
 // command runs the binary there.
