@@ -15,7 +15,8 @@ type demand struct {
 }
 
 // contradiction finds a smallest set of demands that no plan can meet together: each in turn is dropped, and stays
-// out if there still is no plan without it (Chinneck and Dravnieks 1991).
+// out if there still is no plan without it (Chinneck and Dravnieks 1991). Most are innocent, so halves of them are
+// tried first, then quarters.
 func (p *Problem) contradiction(ctx context.Context) error {
 	for i, c := range p.Clients {
 		if slices.Max(c.Demand) > 0 && !slices.ContainsFunc(p.RTT[i], func(ms float64) bool { return !math.IsNaN(ms) }) {
@@ -24,10 +25,14 @@ func (p *Problem) contradiction(ctx context.Context) error {
 	}
 	all := p.demands()
 	kept := slices.Clone(all)
-	for _, d := range all {
-		less := slices.DeleteFunc(slices.Clone(kept), func(o demand) bool { return o.what == d.what })
-		if p.only(all, less).best(ctx) == nil {
-			kept = less
+	for n := len(kept); n > 0; n /= 2 {
+		for i := 0; i < len(kept) && ctx.Err() == nil; {
+			less := slices.Concat(kept[:i], kept[min(i+n, len(kept)):])
+			if m, _ := p.only(all, less).model(); m.possible(ctx) == nil {
+				kept = less
+			} else {
+				i += n
+			}
 		}
 	}
 	if len(kept) == 0 || ctx.Err() != nil {

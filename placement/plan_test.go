@@ -81,6 +81,19 @@ func TestSolve_NamesWhatStandsAgainstWhat(t *testing.T) {
 	}
 }
 
+func TestSolve_NamesWhatStandsAgainstWhatAmongManySites(t *testing.T) {
+	p := world(t, 40, 40)
+	p.Budget, p.Roles[2].AtLeast = 150, 0
+	for i := range p.Clients {
+		p.Clients[i].Zones = []string{"eu"}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // it takes milliseconds
+	defer cancel()
+	if _, err := Solve(ctx, p); err == nil || !strings.HasPrefix(err.Error(), "discovery at 3 sites at least: no plan can have this together with: a budget of 150;") {
+		t.Error(err)
+	}
+}
+
 func TestFrontier_MoreSitesWaitLess(t *testing.T) {
 	p := world(t, 24, 24)
 	plans, undecided, err := Frontier(t.Context(), p, 6)

@@ -19,6 +19,7 @@ type search struct {
 	todo  branches
 	seen  map[string]bool // layouts that were improved
 	arcs  []arc           // of the narrowed model
+	found func()          // is told of each better layout
 }
 
 // A branch is a part of the tree: all layouts with some choices fixed.
@@ -40,27 +41,45 @@ func (b *branches) Pop() any {
 	return last
 }
 
+// tolerance is the share of a value within which two are taken as equal.
+const tolerance = 1e-9
+
 // limit is a bound at which a branch has nothing better than what is known.
 func (s *search) limit() float64 {
 	if s.m.whole {
 		return s.value - 1 + 1e-6
 	}
-	return s.value * (1 - 1e-9)
+	return s.value * (1 - tolerance)
+}
+
+func newSearch(m *model) *search {
+	return &search{m: m, swap: newSwapper(m), value: math.Inf(1), bound: math.Inf(-1), seen: map[string]bool{}, found: func() {}}
 }
 
 // solve searches until the best layout is proved or ctx ends.
 func solve(ctx context.Context, m *model) *search {
-	s := &search{m: m, swap: newSwapper(m), value: math.Inf(1), bound: math.Inf(-1), seen: map[string]bool{}}
-	s.begin()
+	s := newSearch(m)
+	if s.begin(); s.best == nil {
+		l := m.possible(ctx)
+		if l == nil {
+			return s
+		}
+		s.swap.improve(l)
+		s.offer(l)
+	}
+	s.run(ctx)
+	return s
+}
+
+// run searches the tree. Each call must have an arc.
+func (s *search) run(ctx context.Context) {
+	m := s.m
 	first := prices{make([]float64, len(m.calls)), make([]float64, len(m.needs)), 0}
 	s.swap.l = s.best
 	if s.best != nil {
 		s.swap.assign()
 	}
 	for k, c := range m.calls {
-		if len(c.arcs) == 0 {
-			return s
-		}
 		first.call[k] = c.arcs[min(1, len(c.arcs)-1)].cost
 		if s.best != nil {
 			first.call[k] = (s.swap.first[k] + min(s.swap.second[k], 2*s.swap.first[k]+1)) / 2
@@ -79,7 +98,6 @@ func solve(ctx context.Context, m *model) *search {
 	} else {
 		s.bound = max(0, s.bound, s.todo[0].bound) // nothing costs less than nothing, however early the search ends
 	}
-	return s
 }
 
 // expand raises the bound of a branch, and parts it in two where that does not suffice.
@@ -159,6 +177,7 @@ func (s *search) try(l layout) {
 func (s *search) offer(l layout) {
 	if v := s.m.value(l); v < s.value {
 		s.best, s.value = slices.Clone(l), v
+		s.found()
 	}
 }
 
@@ -190,13 +209,18 @@ func (s *search) begin() {
 	for i, is := range m.fixed {
 		l[i] = is == open
 	}
+	m.fill(l)
+	s.swap.improve(l)
+	s.offer(l)
+}
+
+// fill opens sites until they are as many as count: any, for swaps find better ones.
+func (m *model) fill(l layout) {
 	_, sites := m.spent(l)
-	for j := 0; j < m.sites && sites < m.count; j++ { // any sites: the swaps find better ones
+	for j := 0; j < m.sites && sites < m.count; j++ {
 		if i := slices.Index(m.fixed[j*m.roles:(j+1)*m.roles], free); i >= 0 && !m.at(l, j) {
 			l[j*m.roles+i] = true
 			sites++
 		}
 	}
-	s.swap.improve(l)
-	s.offer(l)
 }
