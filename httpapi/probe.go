@@ -149,5 +149,5 @@ func wanBeacon(p *probe.Prober, w http.ResponseWriter, r *http.Request) (any, er
 	if err := readShape(w, r, shape{"rtt_ms": &millis}); err != nil {
 		return nil, err
 	}
-	return nil, p.Beacon(r.Context(), addressOf(r), millis)
+	return nil, p.Beacon(r.Context(), r.Header.Get(headerSite), addressOf(r), millis)
 }

@@ -95,6 +95,9 @@ func (n *Node) locations(ctx context.Context) (dir probe.Directory, err error) {
 				dir.Nodes[uint32(rec.Value(crm.NodeNumber).Int())], dir.Sites[site] = peer, cmp.Or(dir.Sites[site], peer.Location)
 			}
 		}
+		for site := range granted {
+			dir.Sites[site] = cmp.Or(dir.Sites[site], site)
+		}
 		return nil
 	})
 	return dir, err

@@ -41,8 +41,9 @@ func durations(millis []float64) (out []time.Duration, err error) {
 }
 
 // Beacon takes up to [Echoes] round trips, in milliseconds, that a browser has measured to this node. Its location is
-// that of its IP address, else this node's. Who it was is not kept.
-func (p *Prober) Beacon(ctx context.Context, address string, millis []float64) error {
+// that of the site which it names, if the cluster has that, else that of its IP address, else this node's. Who it was
+// is not kept.
+func (p *Prober) Beacon(ctx context.Context, site, address string, millis []float64) error {
 	rtts, err := durations(millis)
 	if err != nil || len(rtts) == 0 {
 		return err
@@ -51,7 +52,7 @@ func (p *Prober) Beacon(ctx context.Context, address string, millis []float64) e
 	if err != nil {
 		return err
 	}
-	from := cmp.Or(p.demand.locate("", address), dir.Nodes[p.cfg.Node].Location)
+	from := cmp.Or(dir.Sites[site], p.demand.locate("", address), dir.Nodes[p.cfg.Node].Location)
 	p.observe(from, wan.Browser, rtts)
 	p.change(func(s *state) {
 		window := append(p.beacons[from], rtts...)

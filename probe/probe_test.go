@@ -35,7 +35,7 @@ const (
 )
 
 var (
-	testDirectory = Directory{Sites: map[string]string{"hq": "Paris"}, Nodes: map[uint32]Peer{
+	testDirectory = Directory{Sites: map[string]string{"hq": "Paris", "kano": "Kano"}, Nodes: map[uint32]Peer{
 		paris: {"Paris", true, "1:1", nil}, london: {"London", true, "2:1", nil}, tokyo: {"Tokyo", false, "3:1", []string{"asia", "oceania"}},
 		sydney: {"Sydney", false, "", []string{"oceania"}}, lagos: {"Lagos", false, "", []string{"africa"}}}}
 	testUplinks = map[uint32]string{paris: "2:1", london: "1:1", tokyo: "1:1", sydney: "3:1", lagos: "1:1"}
@@ -221,7 +221,8 @@ func TestDemand_ClientsWhoMoveCountOnce(t *testing.T) {
 				<-time.After(time.Second)
 			}
 		}
-		must(t, f[lagos].Beacon(t.Context(), "10.9.0.1", []float64{30, 10, 20}))
+		must(t, f[lagos].Beacon(t.Context(), "nowhere", "10.9.0.1", []float64{30, 10, 20}))
+		must(t, f[lagos].Beacon(t.Context(), "kano", "10.9.0.1", []float64{40}))
 		f.probe(t, lagos)
 		var got []string
 		for _, d := range f[paris].Demand() {
@@ -232,6 +233,9 @@ func TestDemand_ClientsWhoMoveCountOnce(t *testing.T) {
 		}
 		if d, _ := f[paris].Matrix().Between("Porto", "Lagos"); d != 20*time.Millisecond {
 			t.Errorf("by the browser: %v", d)
+		}
+		if d, _ := f[paris].Matrix().Between("Kano", "Lagos"); d != 40*time.Millisecond {
+			t.Errorf("by the browser of a guest: %v", d)
 		}
 		if busy, idle := f[lagos].RequestRate(), f[london].RequestRate(); math.Abs(busy-2) > 0.5 || idle != 0 {
 			t.Errorf("%v and %v requests a second, want 2 and 0", busy, idle)

@@ -1,6 +1,8 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { beacon } from "./beacon";
 
+vi.mock("./guest", () => ({ guestOf: "madrid" }));
+
 afterEach(() => {
   vi.useRealTimers();
   vi.unstubAllGlobals();
@@ -10,7 +12,7 @@ test("round trips are told after a click, seldom, and never by an idle page", as
   vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
   const told: unknown[] = [];
   vi.stubGlobal("fetch", async (_: string, request: RequestInit) => {
-    if (request.body) told.push(JSON.parse(request.body as string));
+    if (request.body) told.push(new Headers(request.headers).get("Tradepost-Site"), JSON.parse(request.body as string));
     await new Promise((done) => setTimeout(done, 40));
     return { ok: true, text: async () => "" };
   });
@@ -22,5 +24,5 @@ test("round trips are told after a click, seldom, and never by an idle page", as
     page.dispatchEvent(new Event("click"));
     await vi.advanceTimersByTimeAsync(60_000);
   }
-  expect(told).toEqual([{ rtt_ms: [40, 40, 40, 40, 40] }]);
+  expect(told).toEqual(["madrid", { rtt_ms: [40, 40, 40, 40, 40] }]);
 });

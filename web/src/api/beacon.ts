@@ -1,3 +1,5 @@
+import { guestOf } from "./guest";
+
 const first = 5 * 60_000; // ms after the page was opened
 const every = 15 * 60_000;
 const echoes = 5;
@@ -24,7 +26,7 @@ async function report() {
   }
   await fetch("/api/v1/wan/beacon", {
     method: "POST",
-    headers: { "Content-Type": "application/json" },
+    headers: { "Content-Type": "application/json", ...(guestOf ? { "Tradepost-Site": guestOf } : {}) },
     body: JSON.stringify({ rtt_ms: times.slice(1) }), // the first may have opened a connection
   });
 }
