@@ -69,7 +69,7 @@ func (s *State) admits(p *planfile.Plan, cluster string, h Health, lines []strin
 	then := *s
 	then.Plan = p
 	if why := (turn{State: &then, health: h, nodes: then.nodes()}).deadVoter(); why != "" {
-		return refusal(CodeUnsafe, "%s. Mend that, or plan with `master: never` at its site", why)
+		return refusal(CodeUnsafe, "%s. Mend that, or plan with `masters:` in the file and `master: never` at its site", why)
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func (r *Runner) Rollback(ctx context.Context, actor string, o Options) (back *p
 			back = s.Plan
 			return nil
 		case s.Plan == nil || s.Reverses != 0:
-			return refusal(crm.CodeNotFound, "none was applied, or the last one is rolled back already: make a plan for where the fleet should be")
+			return refusal(crm.CodeNotFound, "none was applied, or the last rollout was a rollback itself: make a plan for where the fleet should be")
 		}
 		if back, err = s.Plan.Reverse(s.Cluster(r.Cluster, h.Leader), r.Now()); err != nil {
 			return err
