@@ -23,7 +23,7 @@ func (w *Wish) solve(ctx context.Context, problem *placement.Problem, m *wan.Mat
 	}
 	for bound, narrow := best.Bound, *problem; ; best.Bound = bound {
 		p, err := w.draft(problem, best, m, now)
-		if err != nil || w.Budget == 0 || p.Cost.After <= w.Budget*(1+1e-6) {
+		if err != nil || w.affords(p.Cost.After) {
 			return p, err
 		}
 		aside := p.Cost.After - best.Cost
@@ -57,6 +57,27 @@ func (w *Wish) pinHeadOffice(q placement.Problem, best *placement.Plan, p *Plan)
 	}
 	return q, ok
 }
+
+// affordableVoters returns the fastest masters whose rent the roles have left of the budget: the dearest gives way until
+// that is so. If it never is, they are the cheapest.
+func (w *Wish) affordableVoters(best *placement.Plan, rtt [][]float64, edits []float64, may []bool) (placement.Quorum, error) {
+	rent := func(sites ...int) float64 {
+		return w.mastersRent(best, names(sites, func(j int) string { return w.Sites[j].Name }))
+	}
+	cheapest, err := placement.Voters(w.Masters, rtt, edits, may)
+	if err != nil {
+		return cheapest, err
+	}
+	for q := cheapest; err == nil && !w.affords(best.Cost+rent(cheapest.Sites...)); {
+		may[slices.MaxFunc(q.Sites, func(a, b int) int { return cmp.Compare(rent(a), rent(b)) })] = false
+		if q, err = placement.Voters(w.Masters, rtt, edits, may); err == nil && rent(q.Sites...) < rent(cheapest.Sites...) {
+			cheapest = q
+		}
+	}
+	return cheapest, nil
+}
+
+func (w *Wish) affords(cost float64) bool { return w.Budget == 0 || cost <= w.Budget*(1+1e-6) }
 
 // stayingMasters returns the sites whose masters no plan moves.
 func (w *Wish) stayingMasters() []string {

@@ -60,3 +60,18 @@ clients: [{name: Tokyo, demand: {platform: 1}}]`)
 		}
 	}
 }
+
+func TestMake_TakesCheaperMastersBeforeItBlamesTheBudget(t *testing.T) {
+	for budget, want := range map[float64]string{0: "[Amsterdam London Paris] 1100", 700: "[Amsterdam London Madrid] 700", 300: "[Amsterdam Chicago Madrid] 300", 299: "a budget of 299"} {
+		w := wishOf(t, `
+worth: 1
+masters: 3
+roles: [{name: web}]
+sites: [{name: Amsterdam, rent: 100}, {name: London, rent: 499}, {name: Paris, rent: 501}, {name: Madrid, rent: 101}, {name: Chicago, rent: 99}]
+clients: [{name: Amsterdam, demand: {web: 9}, edits: 1}]`)
+		w.Budget = budget
+		if got := outcome(t, w); !strings.Contains(got, want) {
+			t.Errorf("budget %v: %s, want %s", budget, got, want)
+		}
+	}
+}

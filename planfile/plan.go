@@ -209,7 +209,7 @@ func (w *Wish) quorum(m *wan.Matrix, best *placement.Plan) (placement.Quorum, er
 			edits[best.Served[i][r]] += c.Edits
 		}
 	}
-	return placement.Voters(w.Masters, rtt, edits, may)
+	return w.affordableVoters(best, rtt, edits, may)
 }
 
 // served tells for each role how people are served, before and after; before may be nil.
