@@ -115,7 +115,7 @@ func asItIs(p *placement.Problem) *placement.Problem {
 // Keep pins the roles that stand now, but for those that must go, and returns at how many sites they stand.
 func (w *Wish) Keep() (sites int) {
 	for j, s := range w.Sites {
-		stay := slices.DeleteFunc(slices.Clone(s.Now), func(role string) bool { return slices.Contains(s.Never, role) || slices.Contains(s.Never, "*") })
+		stay := slices.DeleteFunc(slices.Clone(s.Now), s.forbids)
 		if len(stay) > 0 {
 			sites++
 			w.Sites[j].Must = slices.Compact(slices.Sorted(slices.Values(append(stay, s.Must...))))

@@ -75,3 +75,35 @@ clients: [{name: Amsterdam, demand: {web: 9}, edits: 1}]`)
 		}
 	}
 }
+
+func TestMake_HeadOfficeIsServedWhereThatIsAllowed(t *testing.T) {
+	for _, c := range []struct {
+		london  string
+		drained bool
+		want    string
+	}{
+		{"{name: London, price: {platform: 1}}", false, "London serves platform for head office"},
+		{`{name: London, never: ["*"]}`, false, "no plan can have this together with: never platform at Amsterdam, London"},
+		{"{name: Paris, rent: 9}", true, "no plan can have this together with: never platform at Amsterdam;"},
+	} {
+		w := wishOf(t, `
+worth: 1
+roles: [{name: platform}]
+sites: [{name: Amsterdam, never: [platform]}, {name: Tokyo}, `+c.london+`]
+clients: [{name: Tokyo, demand: {platform: 1}}]`)
+		err := w.Adopt(Cluster{Leader: 1, Offices: map[string]Office{"tokyo": {Territories: []string{"jp"}}}, Nodes: []Node{
+			{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}},
+			{Node: 2, Site: "hq", City: "London", Master: true, Voter: true, Roles: []string{"platform"}, Drained: c.drained}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := Make(t.Context(), w, wan.World(), time.Time{})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(p.Move.Notes, p.Move.To.Sites)
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("with %s: %s, want %s", c.london, got, c.want)
+		}
+	}
+}

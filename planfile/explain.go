@@ -112,9 +112,9 @@ func (q whatIf) otherwise(ctx context.Context) (*Plan, error) {
 
 func (q whatIf) withSite(ctx context.Context) (best *Plan, against error) {
 	against = errors.New("all roles are forbidden there")
-	gap, never := 0.0, q.wish.Sites[q.site].Never
+	gap := 0.0
 	for i, r := range q.wish.Roles {
-		if slices.Contains(never, r.Name) || slices.Contains(never, "*") {
+		if q.wish.Sites[q.site].forbids(r.Name) {
 			continue
 		}
 		part, cancel := placement.Portion(ctx, len(q.wish.Roles)-i)

@@ -64,11 +64,13 @@ func nearest(rtt []float64, may func(site int) bool) int {
 }
 
 // move makes the plan, whose sites and masters are chosen, one for the cluster.
-func (w *Wish) move(p *Plan, problem *placement.Problem, before, best *placement.Plan) {
+func (w *Wish) move(p *Plan, problem *placement.Problem, before, best *placement.Plan) error {
 	m := &Move{Cluster: w.cluster.ID, Serial: w.cluster.Serial, Hosts: maps.Clone(w.hosts), From: w.Now(), Residency: w.residency()}
 	p.Move = m
 	m.To = w.target(p)
-	w.keepHeadOffice(p)
+	if err := w.keepHeadOffice(p); err != nil {
+		return err
+	}
 	w.route(m, problem, before, best)
 	for name := range w.hosts {
 		if !m.From.Has(name) && !m.To.Has(name) {
@@ -79,6 +81,7 @@ func (w *Wish) move(p *Plan, problem *placement.Problem, before, best *placement
 	}
 	m.noteStrays()
 	p.Steps = placement.Steps(m.From, m.To)
+	return nil
 }
 
 // noteStrays tells of records that lie outside their zones and stay there: a plan only keeps them from coming.
@@ -108,24 +111,44 @@ func (w *Wish) target(p *Plan) placement.Fleet {
 	return to
 }
 
-// keepHeadOffice gives the leader each role that no master would have: only masters hold head office's records.
-func (w *Wish) keepHeadOffice(p *Plan) {
+// keepHeadOffice gives each role that no master would serve to the leader, or else to another master that may have
+// it: only masters hold head office's records.
+func (w *Wish) keepHeadOffice(p *Plan) error {
 	to := p.Move.To
-	at := cmp.Or(to.Leader, cmp.Or(to.Masters...))
+	masters := slices.DeleteFunc(to.Names(), func(site string) bool { return !to.HoldsAll(site) || slices.Contains(to.Drained, site) })
 	for _, r := range w.Roles {
 		role := nodeRole(r.Name)
-		if slices.ContainsFunc(to.Names(), func(site string) bool { return to.HoldsAll(site) && slices.Contains(to.Sites[site], role) }) {
+		if slices.ContainsFunc(masters, func(site string) bool { return slices.Contains(to.Sites[site], role) }) {
 			continue
 		}
+		may := slices.DeleteFunc(slices.Clone(masters), func(site string) bool { return w.site(site).forbids(r.Name) })
+		if len(may) == 0 {
+			return fmt.Errorf("%s for head office, whose records only masters have: no plan can have this together with: never %[1]s at %s; allow it at one master",
+				r.Name, strings.Join(masters, ", "))
+		}
+		at := may[max(0, slices.Index(may, to.Leader))]
 		to.Sites[at] = placement.Union(to.Sites[at], []string{role})
 		p.Move.Notes = append(p.Move.Notes, fmt.Sprintf("%s serves %s for head office, whose records only masters have.", at, role))
 		if i := slices.IndexFunc(p.Sites, func(s Stand) bool { return s.Name == at }); i >= 0 {
-			price := w.Sites[slices.IndexFunc(w.Sites, func(s Site) bool { return s.Name == at })].Price[r.Name]
+			price := w.site(at).Price[r.Name]
 			p.Sites[i].Next = append(p.Sites[i].Next, r.Name)
 			p.Sites[i].Rent += price
 			p.Cost.After += price
 		}
 	}
+	return nil
+}
+
+// site returns the Site of that name, the zero one for a node that the Wish does not name.
+func (w *Wish) site(name string) Site {
+	if i := slices.IndexFunc(w.Sites, func(s Site) bool { return s.Name == name }); i >= 0 {
+		return w.Sites[i]
+	}
+	return Site{}
+}
+
+func (s Site) forbids(role string) bool {
+	return slices.Contains(s.Never, role) || slices.Contains(s.Never, "*")
 }
 
 // route notes who is served where, and lets their territories follow them, also to the site that is their reserve.

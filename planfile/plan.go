@@ -116,8 +116,8 @@ func (w *Wish) draft(problem *placement.Problem, best *placement.Plan, m *wan.Ma
 	}
 	if w.cluster == nil {
 		p.Steps = placement.Steps(from, to)
-	} else {
-		w.move(p, problem, before, best)
+	} else if err := w.move(p, problem, before, best); err != nil {
+		return nil, err
 	}
 	p.Changes = len(p.Steps) > 0
 	return p, nil
