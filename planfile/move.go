@@ -80,6 +80,7 @@ func (w *Wish) move(p *Plan, problem *placement.Problem, before, best *placement
 		}
 	}
 	m.noteStrays()
+	m.noteNewMasters()
 	p.Steps = placement.Steps(m.From, m.To)
 	return nil
 }
@@ -91,6 +92,14 @@ func (m *Move) noteStrays() {
 			m.Notes = append(m.Notes, fmt.Sprintf("%s keeps the records of %s, which must not lie in zone %s. Plan without its node, or take the territories from its site if it is a replica.",
 				site, strings.Join(strays, ", "), m.Residency.Zone[site]))
 		}
+	}
+}
+
+// noteNewMasters warns of what no step can wait for: a branch learns of new masters only from those that it knows.
+func (m *Move) noteNewMasters() {
+	if !slices.ContainsFunc(m.From.Names(), func(site string) bool { return m.From.HoldsAll(site) && m.To.HoldsAll(site) }) {
+		m.Notes = append(m.Notes, "None of today's masters stays. A branch that is cut off until the last has gone will not find the new ones, "+
+			"and keeps its edits until they are named in its setting `masters`.")
 	}
 }
 

@@ -99,6 +99,13 @@ func TestPlan_TellsOfRecordsThatStayOutsideTheirZones(t *testing.T) {
 	}
 }
 
+func TestPlan_WarnsWhenAllMastersGo(t *testing.T) {
+	m := planned(t, "masters: 3", "masters: 1", `Amsterdam, must: ["*"]`, `Amsterdam, never: ["*"]`, `London, must: ["*"]`, `London, never: ["*"]`).Plan.Move
+	if len(m.Notes) != 1 || !strings.HasPrefix(m.Notes[0], "None of today's masters stays") {
+		t.Errorf("masters %q, notes %q", m.To.Masters, m.Notes)
+	}
+}
+
 func TestAdmits(t *testing.T) {
 	for want, c := range map[string]struct {
 		change func(scene)
