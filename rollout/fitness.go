@@ -62,7 +62,8 @@ func (t turn) unfitDestination(roles ...discovery.Role) string {
 	return ""
 }
 
-// destinations returns the sites at which the role starts, or to which its clients move.
+// destinations returns the sites at which the role starts, or to which its clients move. One that is to stay
+// drained gets none.
 func (t turn) destinations(role string) (sites []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Action == placement.Start && s.Role == role {
@@ -70,11 +71,11 @@ func (t turn) destinations(role string) (sites []string) {
 		}
 	}
 	for _, r := range t.Plan.Move.Routes {
-		if r.Role == role && r.Before != r.After && !slices.Contains(t.Plan.Move.To.Drained, r.After) {
+		if r.Role == role && r.Before != r.After {
 			sites = append(sites, r.After)
 		}
 	}
-	return placement.Union(sites)
+	return slices.DeleteFunc(placement.Union(sites), func(site string) bool { return slices.Contains(t.Plan.Move.To.Drained, site) })
 }
 
 // deadVoter names a voter that is to stay and is not healthy, "" if there is none. One that is to go does not

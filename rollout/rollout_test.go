@@ -200,6 +200,21 @@ func TestNext_GuardsARemovalByTheDrain(t *testing.T) {
 	}
 }
 
+func TestNext_ARollbackDoesNotWaitForANodeThatStaysDrained(t *testing.T) {
+	s := grown(t)
+	s.Plan.Move.From.Drained, s.fleet.Nodes[3].Drain.Rev = []string{"Madrid"}, 3
+	s.fleet.Nodes[3].Services[discovery.Platform] = discovery.Service{State: discovery.Off}
+	back, err := s.Plan.Reverse(s.Cluster("c", 1), time.Unix(0, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Plan, s.Done = back, slices.IndexFunc(back.Steps, func(s placement.Step) bool { return s.String() == "shift 10% of platform" })
+	s.fleet.Nodes[3].Services[discovery.Platform] = discovery.Service{State: discovery.Arriving}
+	if v := s.next(s.Health, 0); v.unsafe {
+		t.Error(v.reason)
+	}
+}
+
 func TestVerify(t *testing.T) {
 	s := grown(t)
 	link := func(from string, to uint32, ms float64, at int64) wan.Link {
