@@ -240,8 +240,8 @@ func (m *Master) TransferLeader(ctx context.Context, id string) error {
 	return m.ledger.transfer(ctx, serverID(n))
 }
 
-// RemovePeer is RemoveNode of the master called id. The error is of code guard_failed if it is
-// known that no healthy majority would be left.
+// RemovePeer is RemoveNode of the master called id. The error is of code guard_failed if no healthy
+// majority would be left, and that of Health if no leader tells.
 func (m *Master) RemovePeer(ctx context.Context, id string) error {
 	n, err := parsePeer("remove master", id)
 	if err != nil {
@@ -253,12 +253,30 @@ func (m *Master) RemovePeer(ctx context.Context, id string) error {
 	if _, err := m.removable(n); err != nil {
 		return err
 	}
-	if health, err := m.Health(ctx); err == nil { // a leader of an earlier release does not tell
-		if err := health.MayLeave(n); err != nil {
-			return err
-		}
+	if err := m.mayLeave(ctx, n); err != nil {
+		return err
 	}
 	return m.RemoveNode(ctx, "admin", n)
+}
+
+// mayLeave waits for a leader to judge, as the removal would wait for one to decide it.
+func (m *Master) mayLeave(ctx context.Context, n crm.NodeID) error {
+	level, err := m.level()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	defer cancel()
+	return m.retry(ctx, func() error {
+		health, err := m.Health(ctx)
+		switch {
+		case err == nil:
+			return health.MayLeave(n)
+		case level < levelOperations: // the leader may be of a release that does not tell
+			return nil
+		}
+		return err
+	})
 }
 
 // RemoveNode ends a node's part in the cluster. A replica's session ends at

@@ -64,6 +64,17 @@ func TestSuffrage_NeverBelowQuorum(t *testing.T) {
 	})
 }
 
+// While the masters elect, nobody tells their health: that is no leave to remove one of the two that are left.
+func TestRemovePeer_DuringAnElection(t *testing.T) {
+	inRig(t, 3, func(t *testing.T, r *rig) {
+		r.health("three voters", tolerates(1))
+		asked := r.follower()
+		r.kill(r.leader())
+		wantCode(t, asked.RemovePeer(t.Context(), string(serverID(asked.node))), crm.CodeGuard)
+		r.commit(asked, createAccount(newID(), "the quorum stands", "north"))
+	})
+}
+
 func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
 	inRig(t, 3, func(t *testing.T, r *rig) {
 		r.health("three voters", tolerates(1))
