@@ -22,19 +22,24 @@ func (n *Node) Due(now time.Time) bool {
 	return now.Sub(c.NotBefore) > c.NotAfter.Sub(c.NotBefore)*2/3
 }
 
-// Renew has n show a new certificate for its key in every handshake from now on. It returns an
-// [*Error] for one that is another node's, for another key, or not good now. See WriteNode.
+// Renew has n show a new certificate for its key in every handshake from now on. Its errors are those of Renewed.
 func (n *Node) Renew(certDER []byte, ca *x509.Certificate, now time.Time) error {
+	next, err := n.Renewed(certDER, ca, now)
+	if err == nil {
+		n.renewed.Store(next.Cert)
+	}
+	return err
+}
+
+// Renewed returns n as it would be with a new certificate, for WriteNode. It returns an [*Error] for one that is
+// another node's, for another key, or not good now.
+func (n *Node) Renewed(certDER []byte, ca *x509.Certificate, now time.Time) (*Node, error) {
 	next, err := NewNode(certDER, n.Key)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if next.Identity != n.Identity {
-		return refuse(CodeCertInvalid, "the new certificate is of %s, and this is %s: ask another master", next.Identity, n.Identity)
+		return nil, refuse(CodeCertInvalid, "the new certificate is of %s, and this is %s: ask another master", next.Identity, n.Identity)
 	}
-	if err := next.Verify(ca, now); err != nil {
-		return err
-	}
-	n.renewed.Store(next.Cert)
-	return nil
+	return next, next.Verify(ca, now)
 }

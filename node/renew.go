@@ -46,11 +46,15 @@ func (n *Node) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := n.cert.Renew(der, n.ca, n.env.Now()); err != nil {
+	next, err := n.cert.Renewed(der, n.ca, n.env.Now())
+	if err != nil {
 		return err
 	}
-	n.log().Info("the node's certificate was renewed", "ends", n.cert.Ends())
-	return auth.WriteNode(n.set.Dir, n.cert)
+	if err := auth.WriteNode(n.set.Dir, next); err != nil { // first: one that is shown is not due any more
+		return err
+	}
+	n.log().Info("the node's certificate was renewed", "ends", next.Ends())
+	return n.cert.Renew(der, n.ca, n.env.Now())
 }
 
 func (n *Node) signed(ctx context.Context, csr []byte) ([]byte, error) {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+	"os"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/auth"
@@ -19,6 +21,12 @@ func TestRenew(t *testing.T) {
 		if kept.Cert.SerialNumber.Cmp(serial) == 0 || n.cert.Ends().Before(before) {
 			t.Errorf("node %d has its old certificate", n.id.Node)
 		}
+	}
+	// One that is shown and not on the disk would never be due again, and the next start would find the old one ended.
+	shown, file := replica.cert.Shown(), replica.set.path("node.crt")
+	must(t, errors.Join(os.Remove(file), os.Mkdir(file, 0o700)))
+	if err := replica.renew(t.Context()); err == nil || replica.cert.Shown() != shown {
+		t.Errorf("a certificate that cannot be written is shown: %v", err)
 	}
 	must(t, master.master.RemoveNode(t.Context(), "admin", replica.id.Node))
 	if err := replica.renew(t.Context()); err == nil || crm.CodeOf(err) != crm.CodeRemoved {
