@@ -1,8 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
+	"net"
+	"net/netip"
 	"os"
 	"reflect"
 	"strings"
@@ -144,8 +147,9 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 	return s
 }
 
-// CheckFiles returns the error, of code invalid, that [Open] would for the web certificate and the secrets of OpenID.
-func (s *Settings) CheckFiles() error {
+// CheckStart returns the error, of code invalid, for which [Open] would refuse valid settings on this machine: a file
+// that they name, the address of gossip, the kind of the Raft log. It changes nothing, and the node may run meanwhile.
+func (s *Settings) CheckStart() error {
 	if s.WebCert != "" {
 		if err := (&webCert{cert: s.WebCert, key: s.WebKey}).load(); err != nil {
 			return badSetting("web_cert", "%v", err)
@@ -156,5 +160,23 @@ func (s *Settings) CheckFiles() error {
 			return err
 		}
 	}
-	return nil
+	_, err := s.Traces.authorization()
+	return cmp.Or(err, s.checkGossip(), s.sameRaftLog())
+}
+
+// checkGossip is no part of Validate, because simulated networks have addresses of their own.
+func (s *Settings) checkGossip() error {
+	if s.Listen.Gossip == "" {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(s.Listen.Gossip)
+	reachable := host != "" && !net.ParseIP(host).IsUnspecified()
+	if s.Advertise.Gossip != "" {
+		told, err := netip.ParseAddrPort(s.Advertise.Gossip)
+		reachable = err == nil && told.Port() != 0 && !told.Addr().IsUnspecified()
+	}
+	if reachable {
+		return nil
+	}
+	return badSetting("advertise.gossip", "others cannot gossip with %q: name the IP address and port at which they reach this node", advertised(s.Advertise.Gossip, s.Listen.Gossip))
 }

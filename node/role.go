@@ -26,7 +26,7 @@ func (n *Node) openMaster(cert *auth.Node) error {
 	if err != nil {
 		return err
 	}
-	if err := n.sameRaftLog(); err != nil {
+	if err := n.set.sameRaftLog(); err != nil {
 		return err
 	}
 	g, err := n.gossipConfig()
@@ -53,11 +53,11 @@ var raftLogFiles = map[string]string{"wal": "wal-meta.db", "bbolt": "log.db"}
 
 // sameRaftLog refuses to begin a second Raft log beside the one of another kind
 // that is there: the master would forget how it voted and what it had agreed to.
-func (n *Node) sameRaftLog() error {
+func (s *Settings) sameRaftLog() error {
 	for kind, name := range raftLogFiles {
-		path := n.set.path("raft", name)
-		if _, err := os.Stat(path); err == nil && kind != n.set.RaftLog {
-			return badSetting("raft_log", "%q, but %s is a log of kind %s; a master keeps the kind it began with: say --raft-log %s, or remove the master and join it anew", n.set.RaftLog, path, kind, kind)
+		path := s.path("raft", name)
+		if _, err := os.Stat(path); err == nil && kind != s.RaftLog {
+			return badSetting("raft_log", "%q, but %s is a log of kind %s; a master keeps the kind it began with: say --raft-log %s, or remove the master and join it anew", s.RaftLog, path, kind, kind)
 		}
 	}
 	return nil

@@ -32,21 +32,30 @@ func (t Traces) validate() error {
 	return nil
 }
 
+func (t Traces) authorization() (string, error) {
+	if t.Endpoint == "" || t.AuthorizationFile == "" {
+		return "", nil
+	}
+	secret, err := os.ReadFile(t.AuthorizationFile)
+	if err != nil {
+		return "", badSetting("traces.authorization_file", "the file cannot be read: %v", err)
+	}
+	return strings.TrimSpace(string(secret)), nil
+}
+
 // openTracer leaves the node without one unless a collector is named.
-func (n *Node) openTracer() (err error) {
+func (n *Node) openTracer() error {
 	set := n.set.Traces
 	if set.Endpoint == "" {
 		return nil
 	}
-	var secret []byte
-	if set.AuthorizationFile != "" {
-		if secret, err = os.ReadFile(set.AuthorizationFile); err != nil {
-			return badSetting("traces.authorization_file", "the file cannot be read: %v", err)
-		}
+	authorization, err := set.authorization()
+	if err != nil {
+		return err
 	}
 	allowed := append([]string{"127.0.0.0/8", "::1"}, n.set.EgressAllow...) // most collectors run beside the node
 	n.env.Logger = tracing.Logger(n.env.Logger)
-	n.tracer = tracing.New(tracing.Config{Endpoint: set.Endpoint, Authorization: strings.TrimSpace(string(secret)), Client: egress.Client(ranges(allowed)),
+	n.tracer = tracing.New(tracing.Config{Endpoint: set.Endpoint, Authorization: authorization, Client: egress.Client(ranges(allowed)),
 		Sample: set.Sample, Cluster: n.id.Cluster, Now: n.env.Now, Logger: n.env.Logger,
 		Resource: []slog.Attr{slog.String("service.name", "tradepost-"+string(n.id.Role)), slog.String("service.namespace", n.id.Cluster), slog.String("service.version", n.env.Version),
 			slog.String("service.instance.id", fmt.Sprintf("node-%d", n.id.Node)), slog.String("tradepost.site", n.id.Site)}})

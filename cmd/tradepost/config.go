@@ -34,7 +34,7 @@ would. An error names the key, and the line, variable or flag that has set it.`,
 		if err != nil {
 			return err
 		}
-		if err := s.CheckFiles(); err != nil {
+		if err := s.CheckStart(); err != nil {
 			c.note("on this machine the node would not start: %v", err)
 		}
 		if c.configFile(&sf) == "" {

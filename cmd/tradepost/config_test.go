@@ -22,7 +22,7 @@ func TestConfig_Origins(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got[want.Key], want)
 		}
 	}
-	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "a: &a {b: *a}": "no setting a", "[": "line 1"} {
+	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "no setting a", "[": "line 1"} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		if r := tradepost(t, nil, "", "config", "validate", file); r.code != exitUsage || !strings.Contains(r.stderr, says) {
 			t.Errorf("%q: %+v", text, r)
@@ -71,11 +71,23 @@ func TestConfig_SchemaIsTrue(t *testing.T) {
 	}
 }
 
-// A node that runs goes on with the certificate that it had, so only this keeps a restart from ending it.
-func TestServe_DryRunReadsTheCertificate(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "tradepost.yaml")
-	must(t, os.WriteFile(file, []byte("web_cert: "+file+"\nweb_key: "+file), 0o600))
-	if r := tradepost(t, nil, "", "serve", "--config", file, "--dry-run"); r.code != exitUsage || !strings.Contains(r.stderr, "PEM") {
-		t.Errorf("%+v", r)
+// A node that runs goes on with the settings and files that it had, so only this keeps a restart from ending it.
+func TestServe_DryRunRefusesWhatWouldNotStart(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "tradepost.yaml")
+	must(t, os.Mkdir(filepath.Join(dir, "raft"), 0o700))
+	must(t, os.WriteFile(filepath.Join(dir, "raft", "wal-meta.db"), nil, 0o600))
+	for text, says := range map[string]string{
+		"web_cert: " + file + "\nweb_key: " + file:                           "PEM",
+		"traces: {endpoint: 'http://127.0.0.1:1', authorization_file: gone}": "traces.authorization_file",
+		"listen: {gossip: ':7402'}":                                          "advertise.gossip",
+		"listen: {gossip: ':7402'}\nadvertise: {gossip: 'hq.example:7402'}":  "advertise.gossip",
+		"raft_log: bbolt": "--raft-log wal",
+		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}": "no node lives here",
+	} {
+		must(t, os.WriteFile(file, []byte(text), 0o600))
+		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != exitUsage || !strings.Contains(r.stderr, says) {
+			t.Errorf("%q: %+v", text, r)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -21,14 +22,15 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 	}
 	sf.register(cmd)
 	ff.register(cmd)
-	dry := cmd.Flags().Bool("dry-run", false, "only read the flags and settings; a node does so before it restarts")
+	dry := cmd.Flags().Bool("dry-run", false, "only look whether the node in --dir would start; a node does so before it restarts")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := c.settings(&sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		if *dry {
-			return s.CheckFiles()
+			_, err := node.ReadIdentity(s.Dir)
+			return cmp.Or(s.CheckStart(), err)
 		}
 		env := c.nodeEnv(s)
 		if err := c.firstStart(cmd.Context(), ff, s, env); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -104,6 +105,9 @@ func (c *cli) settings(sf *settingsFlags, flags *pflag.FlagSet) (node.Settings, 
 		if flags.Changed(f.name) {
 			*f.of(&s) = *f.of(&sf.given)
 		}
+	}
+	if s.RaftLog == "memory" { // Validate takes it, for simulations
+		return s, &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: "raft_log", Message: "a log in memory loses decided edits when the master stops: say wal or bbolt"}
 	}
 	return s, s.Validate()
 }
