@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -156,6 +157,21 @@ func lifeOfATarget(t *testing.T, at Settings) {
 }
 
 func TestDirectory(t *testing.T) { lifeOfATarget(t, Settings{Target: t.TempDir()}) }
+
+// A named pipe holds who opens it, as a share does whose server is gone. The master must be able to stop.
+func TestDirectory_AShareThatHangs(t *testing.T) {
+	dir := t.TempDir()
+	pipe := filepath.Join(dir, "stuck")
+	must(t, syscall.Mkfifo(pipe, 0o600))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := (&Target{objects: directory(dir)}).getJSON(ctx, "stuck", new(Manifest)); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+	back, err := os.OpenFile(pipe, os.O_WRONLY, 0)
+	must(t, err)
+	must(t, back.Close())
+}
 
 func TestBackup_AnnouncesAndPrunesOnlyWhenSafe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "unmounted")

@@ -13,7 +13,24 @@ import (
 // must fail rather than go to the master's own disk.
 type directory string
 
-func (d directory) put(_ context.Context, name string, r io.Reader, _ int64) error {
+// orLeave returns what do does, or leaves it behind when ctx ends. A share whose server is gone holds a system
+// call until it is back, and with it a master that is to stop or restart.
+func orLeave(ctx context.Context, do func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- do() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (d directory) put(ctx context.Context, name string, r io.Reader, _ int64) error {
+	return orLeave(ctx, func() error { return d.write(name, r) })
+}
+
+func (d directory) write(name string, r io.Reader) error {
 	f, err := os.CreateTemp(string(d), name+".*.part")
 	if err != nil {
 		return err
@@ -35,20 +52,35 @@ func (d directory) put(_ context.Context, name string, r io.Reader, _ int64) err
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func (d directory) get(_ context.Context, name string) (io.ReadCloser, error) {
-	return os.Open(filepath.Join(string(d), name))
+func (d directory) get(ctx context.Context, name string) (io.ReadCloser, error) {
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(orLeave(ctx, func() error { return d.read(name, w) })) }()
+	return r, nil
 }
 
-func (d directory) list(context.Context) (names []string, err error) {
-	entries, err := os.ReadDir(string(d))
+func (d directory) read(name string, w io.Writer) error {
+	f, err := os.Open(filepath.Join(string(d), name))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(w, f)
+	return err
+}
+
+func (d directory) list(ctx context.Context) (names []string, err error) {
+	var entries []fs.DirEntry
+	if err := orLeave(ctx, func() (err error) { entries, err = os.ReadDir(string(d)); return err }); err != nil {
+		return nil, err
+	}
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	return names, err
+	return names, nil
 }
 
-func (d directory) remove(_ context.Context, name string) error {
-	if err := os.Remove(filepath.Join(string(d), name)); !errors.Is(err, fs.ErrNotExist) {
+func (d directory) remove(ctx context.Context, name string) error {
+	if err := orLeave(ctx, func() error { return os.Remove(filepath.Join(string(d), name)) }); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

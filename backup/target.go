@@ -23,8 +23,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// objects is a flat store in which an object appears whole or not at all. Getting one that is not
-// there is fs.ErrNotExist, and removing it is no error.
+// objects is a flat store in which an object appears whole or not at all. Getting or reading one that
+// is not there is fs.ErrNotExist, and removing it is no error.
 type objects interface {
 	put(ctx context.Context, name string, r io.Reader, size int64) error
 	get(ctx context.Context, name string) (io.ReadCloser, error)
