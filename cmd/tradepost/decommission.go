@@ -22,11 +22,12 @@ type decommissionedText struct {
 }
 
 func (c *cli) nodeDecommission() *cobra.Command {
-	var stolen bool
+	var stolen, force bool
 	cmd := &cobra.Command{
 		Use: "decommission NODE", Short: "Remove a replica, and say what lies on its disk",
-		Long: `Remove a replica for good, as node remove does, and list what it held: the
-territories, the records, and the people whose passwords lie there, hashed.
+		Long: `Remove a replica for good, and list what it held: the territories, the records, and
+the people whose passwords lie there, hashed. Drain it first: one that is not drained
+may have edits that no master has, and is removed only with --force or --stolen.
 
 With --stolen the keys of sealed fields that it held are made anew too, and all values
 in its territories are sealed under the new ones: whoever has read the old keys from the memory of the machine reads
@@ -34,22 +35,24 @@ nothing that is entered from then on. Ask a master.`,
 		Args: want("NODE"),
 	}
 	cmd.Flags().BoolVar(&stolen, "stolen", false, "somebody else has the machine: make new keys, and say what to do")
+	cmd.Flags().BoolVar(&force, "force", false, "also if it is not drained: edits that only it has are given up")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := nodeNumber(args[0])
-		if err != nil {
-			return err
-		}
-		if err := c.confirm("remove node " + args[0] + " for good"); err != nil {
-			return err
-		}
-		api, err := c.client()
-		if err != nil {
-			return err
-		}
 		ctx := cmd.Context()
+		api, n, err := c.namedNode(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		number := n.Node
 		it, err := replicaRecord(ctx, api, number)
 		removed := stolen && crm.CodeOf(err) == crm.CodeGuard // before anybody knew who has it, or by this command, which was interrupted
 		if err != nil && !removed {
+			return err
+		}
+		if !n.Drain.Done() && !force && !stolen {
+			return &crm.Error{Code: crm.CodeGuard, Item: "node " + args[0], Message: fmt.Sprintf("it is not drained, and edits that only it has would be lost: "+
+				"run `tradepost node drain %d` first, or say --force to give them up", number)}
+		}
+		if err := c.confirm("remove node " + args[0] + " for good"); err != nil {
 			return err
 		}
 		if !removed {

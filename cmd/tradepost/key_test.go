@@ -46,8 +46,11 @@ func TestNodeDecommission(t *testing.T) {
 	var sites struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "list", "site", "-o", "json")), &sites))
 	ok(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // which the node has not heard
-	wants(t, ok(t, d, "node", "decommission", "1", "--yes"), "certificate is refused")
-	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code == exitOK {
+	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != exitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
+		t.Errorf("a node that is not drained: %+v", r)
+	}
+	wants(t, ok(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is refused")
+	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == exitOK {
 		t.Errorf("removed twice: %s", r.stdout)
 	}
 	wants(t, ok(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is refused", "lisbon", "iberia, nordic", "new password", "key export") // as it turns out later
