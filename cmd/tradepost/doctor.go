@@ -1,11 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"time"
@@ -48,7 +52,11 @@ is changed. The exit code is 1 if a node would not work here.`,
 		}
 		m := c.machine(s)
 		m.Listen, m.Packets = portsOf(s, *role != "replica")
-		return c.diagnose(m.Examine(cmd.Context()), detailed, unfitHere)
+		found := m.Examine(cmd.Context())
+		if err := s.CheckStart(); err != nil {
+			found = append(found, checkup.Finding{Check: "settings", Grade: checkup.Failure, Found: err.Error(), Remedy: "Mend that setting, or let the node's user read its file."})
+		}
+		return c.diagnose(found, detailed, unfitHere)
 	}
 	return cmd
 }
@@ -85,16 +93,35 @@ func portsOf(s node.Settings, master bool) (tcp, udp []string) {
 
 // localClient is client with address and token of the node of these settings, where no others are named.
 func (c *cli) localClient(cmd *cobra.Command, s node.Settings) (*httpapi.Client, error) {
-	if c.addr == defaultAddr && !cmd.Flags().Changed("addr") {
-		c.addr = s.Listen.HTTP
-		if s.WebCert != "" {
-			c.addr = cmp.Or(s.WebAddress, "https://"+cmp.Or(s.Advertise.HTTP, s.Listen.HTTP))
-		}
-	}
 	if _, err := node.ReadAdminToken(s.Dir); err == nil && c.tokenFile == "" {
 		c.tokenFile = filepath.Join(s.Dir, "admin.token")
 	}
-	return c.client()
+	if c.addr != defaultAddr || cmd.Flags().Changed("addr") {
+		return c.client()
+	}
+	if c.addr = s.Listen.HTTP; s.WebCert == "" {
+		return c.client()
+	}
+	c.addr = "https://" + c.addr
+	api, err := c.client()
+	if err == nil {
+		api.HTTP.Transport = &http.Transport{TLSClientConfig: c.trustOnly(s.WebCert), DisableKeepAlives: true}
+	}
+	return api, err
+}
+
+// trustOnly knows a server by the certificate in a file, not by a name: the address at which a node listens is
+// rarely in its certificate, and the names that are may lead to another node.
+func (c *cli) trustOnly(file string) *tls.Config {
+	return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(shown tls.ConnectionState) error {
+		text, err := c.readFile(file)
+		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+			if bytes.Equal(block.Bytes, shown.PeerCertificates[0].Raw) {
+				return nil
+			}
+		}
+		return cmp.Or(err, fmt.Errorf("it shows another certificate than %s", file))
+	}}
 }
 
 func (c *cli) doctorCommand() *cobra.Command {
@@ -203,9 +230,19 @@ func symptoms(s node.Status, now time.Time) []checkup.Finding {
 	} else {
 		add(checkup.Failure, "node", "Its log and docs/alerts.md say what to do.", "not ready: %s", s.NotReady)
 	}
+	if s.Ready && !s.Sealing {
+		add(checkup.Warning, "sealed fields", "It gets them from a master; one that was restored needs tradepost key import.", "no keys, so none can be entered or revealed")
+	}
 	if r := s.ReplicaStatus; r != nil {
-		if !r.Connected {
-			add(checkup.Warning, "line to head office", "People work on meanwhile. Look at the line, and at the firewall of the masters.", "cut: %s", r.Trouble)
+		switch {
+		case r.Connected:
+		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
+			add(checkup.Failure, "line to head office", "Its edits wait until somebody acts: see NodeTurnedAway in docs/alerts.md.", "the masters turn it away: %s", r.Trouble)
+		default:
+			add(checkup.Warning, "line to head office", "People work on while the lease lasts. Look at the line, and at the firewall of the masters.", "cut: %s", r.Trouble)
+		}
+		if r.Lease != nil && r.Lease.State != auth.Open.String() {
+			add(checkup.Failure, "lease", "Bring the line back; if it is up, see that a master leads.", "%s", leaseText(r.Lease))
 		}
 		if off := time.Duration(r.OffsetMillis * float64(time.Millisecond)); off.Abs() > mostOffset {
 			add(checkup.Warning, "clock", "Start chrony or systemd-timesyncd.", "%v away from that of the masters", off.Round(time.Millisecond))
@@ -215,9 +252,14 @@ func symptoms(s node.Status, now time.Time) []checkup.Finding {
 		}
 		if r.Stuck || r.Damage != "" {
 			add(checkup.Failure, "data", "docs/alerts.md says what to do about damage.", "damaged, and not mended by itself: %s", r.Damage)
+		} else if len(r.Suspect) > 0 {
+			add(checkup.Warning, "data", "It repairs itself once it reaches a master; find out why: see StateDiverged in docs/alerts.md.", "digests differ from the masters'")
 		}
 	}
 	if m := s.MasterStatus; m != nil {
+		for _, f := range m.Frozen {
+			add(checkup.Warning, fmt.Sprintf("node %d", f.Node), "tradepost node thaw --help has the way out.", "frozen, its edits wait at %s", f.Site)
+		}
 		switch {
 		case m.Leader == 0:
 			add(checkup.Failure, "masters", "Start the other masters: most of them must run.", "nobody leads")
