@@ -67,7 +67,8 @@ func good(check, format string, args ...any) Finding {
 // Examine makes all checks, in the order in which trouble is mended best.
 func (m Machine) Examine(ctx context.Context) []Finding {
 	dir := existing(m.Dir)
-	out := []Finding{fileSystem(dir), space(dir), m.fsync(ctx, dir), clock(), openFiles(), memory()}
+	speed := m.fsync(ctx, dir) // first: a file system shows fast commits only once it has made some
+	out := []Finding{fileSystem(dir), space(dir), speed, clock(), openFiles(), memory()}
 	out = append(out, m.ports(ctx)...)
 	out = append(out, m.lines(ctx)...)
 	for _, name := range m.Certificates {

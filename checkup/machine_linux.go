@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -27,9 +28,9 @@ func fileSystem(dir string) Finding {
 	if what, ok := unfit[int64(s.Type)]; ok {
 		return Finding{check, Failure, dir + " is " + what, "Give the node a directory on a disk of its own machine: a volume, if it is in a container."}
 	}
-	kind, options := mount(dir)
-	if kind == "ext4" && strings.Contains(options, "fast_commit") {
-		return Finding{check, Warning, "ext4 with fast_commit", "Kernels before 5.10.94 and 5.15.27 damage databases with it: mount without it, or see to the kernel."}
+	kind := mount(dir)
+	if kind == "ext4" && fastCommits(dir) {
+		return Finding{check, Warning, "ext4 with fast_commit", "Kernels before 5.10.94 and 5.15.27 damage databases with it: see to the kernel, or unmount it and run tune2fs -O ^fast_commit."}
 	}
 	if kind == "" {
 		kind = fmt.Sprintf("type %#x", s.Type)
@@ -37,11 +38,26 @@ func fileSystem(dir string) Finding {
 	return good(check, "%s is on %s", dir, kind)
 }
 
-// mount returns type and options of the file system that holds dir, as /proc tells.
-func mount(dir string) (kind, options string) {
+// fastCommits reports whether the ext4 that holds dir has made one since it was mounted. The feature is no option of
+// the mount but a bit of the superblock, which only root can read.
+func fastCommits(dir string) bool {
+	var s unix.Stat_t
+	if unix.Stat(dir, &s) != nil {
+		return false
+	}
+	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(uint64(s.Dev)), unix.Minor(uint64(s.Dev))))
+	if err != nil {
+		return false
+	}
+	info, err := os.ReadFile(filepath.Join("/proc/fs/ext4", filepath.Base(device), "fc_info"))
+	return err == nil && !strings.Contains(string(info), "\n0 commits\n")
+}
+
+// mount returns the type of the file system that holds dir, as /proc tells.
+func mount(dir string) (kind string) {
 	text, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
-		return "", ""
+		return ""
 	}
 	longest := -1
 	for line := range strings.Lines(string(text)) {
@@ -51,10 +67,10 @@ func mount(dir string) (kind, options string) {
 		}
 		at := strings.TrimSuffix(f[1], "/") + "/"
 		if strings.HasPrefix(dir+"/", at) && len(at) > longest {
-			longest, kind, options = len(at), f[2], f[3]
+			longest, kind = len(at), f[2]
 		}
 	}
-	return kind, options
+	return kind
 }
 
 func space(dir string) Finding {
