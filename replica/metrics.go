@@ -101,6 +101,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 	m.shipTime.WithLabelValues("up")
 	meter.Known(m.rejected, string(crm.CodeForbidden), string(crm.CodeRule), string(crm.CodeTerritory))
+	meter.Known(m.refused, string(syncproto.CodeFrame), string(syncproto.CodeVersion))
 	meter.Known(m.resync, "bootstrap", "corrupt", "rollback", "timeline")
 	for _, db := range files {
 		m.inDoubt.WithLabelValues(db).Set(0)

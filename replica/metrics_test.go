@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
 // A branch that is cut off does nothing by which its gauges could be set, and its
@@ -35,4 +36,11 @@ func TestMetrics_AgesGoOnWhileNothingHappens(t *testing.T) {
 		c.want(gaugeOf(t, reg, "tradepost_outbox_depth"), 1.0)
 		c.want(gaugeOf(t, reg, "tradepost_replication_lag_seconds"), math.Inf(1))
 	})
+}
+
+// PeerRefused asks for an increase, and Prometheus sees none in a counter that begins at 1.
+func TestMetrics_RefusalsBeginAtZero(t *testing.T) {
+	if n := testutil.CollectAndCount(NewMetrics(prometheus.NewRegistry()).refused); n != 2 {
+		t.Errorf("%d series before the first refusal", n)
+	}
 }
