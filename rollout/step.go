@@ -299,7 +299,7 @@ func (t turn) drain() verdict {
 	case t.node.Drain.Refusal != "":
 		return pause("%s is not drained: %s", t.step.Site, t.node.Drain.Refusal)
 	case !heard:
-		return pause("%s is cut off or down, and may have edits that nobody else has: bring it back, or give them up with `tradepost node decommission %d`", t.step.Site, t.node.Node)
+		return pause("%s is cut off or down, and may have edits that nobody else has: bring it back, or give them up with `tradepost node decommission %d --force`", t.step.Site, t.node.Node)
 	}
 	return wait("%s sends its last edits", t.step.Site)
 }
