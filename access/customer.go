@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -37,6 +38,14 @@ func (s *Sight) knowCustomer() ([]string, error) {
 	}
 	s.since = r.Stamp.Rev
 	return []string{Customer}, nil
+}
+
+// papers are what a customer gets to see only when it is written to its end.
+var papers = []string{"quote", "order", "invoice", "credit_note"}
+
+func isDraft(e *crm.Entity, r Row) bool {
+	f := e.Field("status")
+	return f != nil && slices.Contains(papers, e.Name) && r.Value(f.ID).Str() == "draft"
 }
 
 // of returns how near a record is to the customer; known is false if it names nobody.

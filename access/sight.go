@@ -327,6 +327,9 @@ func (s *Sight) standingOf(r Row, depth int) (standing, error) {
 		return stranger, nil
 	}
 	if s.person != nil {
+		if isDraft(e, r) {
+			return s.maker(r.Value(crm.FieldCreatedBy).Str())
+		}
 		if who, known := s.person.of(e, r); known {
 			return who, nil
 		}

@@ -440,6 +440,9 @@ func TestRights_EveryChannelAgrees(t *testing.T) {
 	m.program = true
 	m.run("billing", "shipping", "auditor", "data_protection")
 	m.program = false
+	for _, paper := range [][2]string{{"order", "open"}, {"invoice", "issued"}, {"credit_note", "issued"}} { // customers see no drafts
+		m.do(t, "system", "PATCH", m.path(m.schema.Entity(paper[0])), fmt.Sprintf(`{"status":%q}`, paper[1]), 200)
+	}
 	m.portal = m.customer(t, m.ids["contact"].String())
 	m.run("customer")
 	m.portal = nil
@@ -579,7 +582,7 @@ func TestRights_Customer(t *testing.T) {
 	people := map[string]string{}
 	for _, company := range []string{"Acme", "Bolt"} {
 		at := made("system", "account", fmt.Sprintf(`{"name":%q,"credit_limit":{"amount":"7","currency":"EUR"}}`, company))
-		made("system", "order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","ship_name":%q}`, at, company))
+		made("system", "order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","status":"open","ship_name":%q}`, at, company))
 		for _, name := range []string{"Ana", "Rui"} {
 			people[name+company] = made("system", "contact", fmt.Sprintf(`{"last_name":%q,"account":%q}`, name+company, at))
 			made("system", "case", fmt.Sprintf(`{"subject":"%s%s asks","contact":%q}`, name, company, people[name+company]))
@@ -593,7 +596,7 @@ func TestRights_Customer(t *testing.T) {
 		}
 	}
 	made(ana, "case", fmt.Sprintf(`{"subject":"Broken","contact":%q}`, people["AnaAcme"]))
-	m.do(t, ana, "POST", "/api/v1/case", fmt.Sprintf(`{"subject":"Not mine","contact":%q}`, people["AnaBolt"]), 403)
+	m.do(t, ana, "POST", "/api/v1/case", fmt.Sprintf(`{"subject":"Not mine","contact":%q}`, people["AnaBolt"]), 404)
 	m.do(t, ana, "PATCH", "/api/v1/contact/"+people["AnaAcme"], `{"phone":"+351 21 555 0100"}`, 200)
 	m.do(t, ana, "PATCH", "/api/v1/contact/"+people["RuiAcme"], `{"phone":"+351 21 555 0100"}`, 404)
 	for path, status := range map[string]int{"/api/v1/contact/" + people["RuiAcme"]: 404, "/api/v1/lead": 404, "/api/v1/user": 404, "/api/v1/site": 404, "/api/v1/status": 403, "/api/v1/nodes": 403, "/api/v1/export?entity=order": 403, "/api/v1/backup": 403} {

@@ -16,17 +16,18 @@ import (
 	"github.com/tradepost-crm/tradepost/signin"
 )
 
-// openPortal lets customers in at the node.
-func (m *matrix) openPortal(t *testing.T) {
+// openPortal lets customers in at the node, and returns where it keeps their keys.
+func (m *matrix) openPortal(t *testing.T) *auth.CustomerKeys {
 	t.Helper()
 	dir := t.TempDir()
 	sessions, err := auth.LoadSessions(dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	cfg := m.server.cfg
-	cfg.Portal = signin.NewPortal(signin.PortalConfig{Node: m.desk, Sessions: sessions, Keys: &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}, Now: m.clock})
+	cfg, keys := m.server.cfg, &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}
+	cfg.Portal = signin.NewPortal(signin.PortalConfig{Node: m.desk, Sessions: sessions, Keys: keys, Now: m.clock})
 	cfg.Registry = prometheus.NewRegistry()
 	m.server, err = New(cfg)
 	must(t, err)
+	return keys
 }
 
 // customer returns the browser of a contact who is signed in to the portal.
@@ -55,15 +56,16 @@ func (m *matrix) invite(t *testing.T, contact string) string {
 // A shop has two customers of one company and one of another, each with an order and a case.
 type shop struct {
 	*door
-	ids map[string]string
+	ids  map[string]string
+	keys *auth.CustomerKeys
 }
 
 func newShop(t *testing.T) *shop {
-	s := &shop{newDoor(t), map[string]string{}}
-	s.openPortal(t)
+	s := &shop{door: newDoor(t), ids: map[string]string{}}
+	s.keys = s.openPortal(t)
 	for _, company := range []string{"Acme", "Bolt"} {
 		at := s.made(t, company, "account", fmt.Sprintf(`{"name":%q,"territory":"lis","credit_limit":{"amount":"7","currency":"EUR"},"description":"pays late"}`, company))
-		s.made(t, company+" order", "order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","description":"secret remark","ship_name":%q}`, at, company))
+		s.made(t, company+" order", "order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20","status":"open","description":"secret remark","ship_name":%q}`, at, company))
 		for _, name := range []string{"Eva", "Rui"} {
 			id := s.made(t, name+company, "contact", fmt.Sprintf(`{"last_name":%q,"email":"%s@%s.example","account":%q,"description":"rude"}`, name+company, name, company, at))
 			ask := s.made(t, name+company+" case", "case", fmt.Sprintf(`{"subject":"%s%s asks","contact":%q}`, name, company, id))
@@ -285,4 +287,58 @@ func TestPortal_Case(t *testing.T) {
 		t.Errorf("the customer has answered: %s", answer)
 	}
 	eva.want(t, "POST", "/portal/api/v1/feedback", fmt.Sprintf(`{"score":5,"case":%q,"contact":%q,"given_at":"2026-11-20T10:00:00Z"}`, w.Record.ID, s.ids["EvaAcme"]), 201, "")
+}
+
+// A customer names nothing that is another's, and cannot tell it from what is not there.
+func TestPortal_NamesOnlyHisOwn(t *testing.T) {
+	s := newShop(t)
+	eva := s.customer(t, s.ids["EvaAcme"])
+	const none = "01890f3e-7c5a-7d2b-8e4f-0123456789ab"
+	rated := fmt.Sprintf(`{"contact":%q,"given_at":"2026-11-20T10:00:00Z",`, s.ids["EvaAcme"])
+	for _, try := range []struct{ entity, body, other string }{
+		{"case", fmt.Sprintf(`{"subject":"x","contact":%q,"order":"ID"}`, s.ids["EvaAcme"]), "Bolt order"},
+		{"case", `{"subject":"x","contact":"ID"}`, "RuiBolt"},
+		{"feedback", rated + `"score":1,"order":"ID"}`, "Bolt order"},
+		{"feedback", rated + `"score":1,"case":"ID"}`, "RuiAcme case"},
+		{"message", `{"body":"x","case":"ID"}`, "RuiBolt case"},
+	} {
+		path, id := "/portal/api/v1/"+try.entity, s.ids[try.other]
+		status, his := eva.ask("POST", path, strings.Replace(try.body, "ID", id, 1))
+		_, nobodys := eva.ask("POST", path, strings.Replace(try.body, "ID", none, 1))
+		if status != 404 || strings.ReplaceAll(cutID(his), id, none) != cutID(nobodys) {
+			t.Errorf("a %s with %s: %d %s, and where there is none %s", try.entity, try.other, status, his, nobodys)
+		}
+	}
+	// What has the id of a contact would be shown to that person.
+	for _, id := range []string{s.ids["EvaAcme"], s.ids["RuiBolt"]} {
+		if status, answer := eva.ask("POST", "/portal/api/v1/case", fmt.Sprintf(`{"id":%q,"subject":"x","contact":%q}`, id, s.ids["EvaAcme"])); status != 403 {
+			t.Errorf("a case with the id of a contact: %d %s", status, answer)
+		}
+	}
+	for body, want := range map[string]int{`"score":1000000}`: 400, `"score":0}`: 400, `"kind":"nps","score":0}`: 201, `"kind":"nps","score":11}`: 400} {
+		if status, answer := eva.ask("POST", "/portal/api/v1/feedback", rated+body); status != want {
+			t.Errorf("feedback with %s: %d %s", body, status, answer)
+		}
+	}
+}
+
+// What is still being written is not the customer's, nor are its lines.
+func TestPortal_Drafts(t *testing.T) {
+	s := newShop(t)
+	eva := s.customer(t, s.ids["EvaAcme"])
+	for entity, status := range map[string]string{"order": "open", "invoice": "issued"} {
+		id := s.made(t, "", entity, fmt.Sprintf(`{"account":%q,"contact":%q,"%s_date":"2026-11-20","purchase_order":"haggled %[3]s"}`, s.ids["Acme"], s.ids["EvaAcme"], entity))
+		s.made(t, "", entity+"_line", fmt.Sprintf(`{%q:%q,"quantity":"1","unit_price":"5","description":"haggled"}`, entity, id))
+		shown := func(want bool) {
+			t.Helper()
+			for _, path := range []string{entity, entity + "/" + id, entity + "_line"} {
+				if _, answer := eva.ask("GET", "/portal/api/v1/"+path, ""); strings.Contains(answer, "haggled") != want {
+					t.Errorf("%s is to be shown: %v, but: %s", path, want, answer)
+				}
+			}
+		}
+		shown(false)
+		s.do(t, "system", "PATCH", "/api/v1/"+entity+"/"+id, fmt.Sprintf(`{"status":%q}`, status), 200)
+		shown(true)
+	}
 }

@@ -58,6 +58,11 @@ func (s *Server) prepare(r *http.Request, caller Caller, fn func(*store.Reader, 
 		if err := fn(rd, &ed); err != nil {
 			return err
 		}
+		if access.IsCustomer(caller.Actor) {
+			if err := cmp.Or(checkLinks(rd, ed.Ops), checkScores(rd, ed.Ops)); err != nil {
+				return err
+			}
+		}
 		if err := traveller.place(rd.Schema(), ed.Ops); err != nil {
 			return err
 		}
@@ -98,11 +103,9 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, caller Caller) e
 		if err != nil {
 			return err
 		}
-		if access.IsCustomer(caller.Actor) { // no right can say it: the node numbers records before they are judged
-			for _, c := range op.Cells {
-				if f := e.FieldByID(c.Field); f.Series != "" {
-					return &crm.Error{Code: crm.CodeForbidden, Item: f.Name, Message: "the number is given by us"}
-				}
+		if access.IsCustomer(caller.Actor) {
+			if err := givenByUs(e, in); err != nil {
+				return err
 			}
 		}
 		ed.Intent, ed.Ops = e.Name+".create", []crm.Op{op}
