@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -204,6 +205,31 @@ func (s *Server) sendLink(ctx context.Context, asked linkAsked) error {
 	return err
 }
 
+// sweepEvery is how long the address of who was erased may stay among the keys of customers.
+const sweepEvery = time.Hour
+
+// sweepPortal has the portal forget who is no customer any more until ctx ends.
+func (s *Server) sweepPortal(ctx context.Context) {
+	if s.cfg.Portal == nil {
+		return
+	}
+	tick := time.NewTicker(sweepEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if s.cfg.Node.Ready() != nil { // it may not have its contacts yet
+			continue
+		}
+		if err := s.cfg.Portal.Sweep(ctx); err != nil && ctx.Err() == nil {
+			s.log.Warn("former customers were not forgotten; it will be tried again", "error", err)
+		}
+	}
+}
+
 // linkPath is the page that a key opens. What follows the # no server and no log sees.
 func linkPath(k signin.Key) string { return portalPath + "/#link=" + k.Secret }
 
@@ -240,6 +266,7 @@ func (s *Server) openPortal(r *http.Request, caller Caller) (crm.RecordID, error
 		return id, err
 	}
 	req := crm.Request{Actor: caller.Actor, Intent: "contact.invite"}
+	open := false
 	f, err := s.readAs(r.Context(), caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		e, contact, err := liveRecord(rd, "contact", id)
 		if err != nil {
@@ -260,13 +287,14 @@ func (s *Server) openPortal(r *http.Request, caller Caller) (crm.RecordID, error
 		case addresseeOf(e, contact).email == "":
 			return &crm.Error{Code: crm.CodeRequired, Item: "email", Message: "the contact has no e-mail address, by which customers sign in: enter it first"}
 		}
-		req.Ops = nil
-		if id = contact.ID; !contact.Value(f.ID).Bool() {
-			req.Ops = []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: id, Seen: rd.Token(contact), Cells: []crm.Input{{Field: f.ID, Value: crm.BoolValue(true)}}}}
-		}
-		return nil
+		id, open = contact.ID, contact.Value(f.ID).Bool()
+		req.Ops = []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: id, Seen: rd.Token(contact), Cells: []crm.Input{{Field: f.ID, Value: crm.BoolValue(true)}}}}
+		return rd.Permit(req.Ops) // also if it is open: a link shows who has it what the customer sees
 	})
-	if err != nil || req.Ops == nil {
+	if err != nil || open {
+		return id, err
+	}
+	if err := s.cfg.Portal.Forget(id.String()); err != nil { // it may have been closed to shut a thief out
 		return id, err
 	}
 	receipt, err := s.cfg.Node.Commit(r.Context(), req)

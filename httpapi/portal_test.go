@@ -1,12 +1,14 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -340,5 +342,42 @@ func TestPortal_Drafts(t *testing.T) {
 		shown(false)
 		s.do(t, "system", "PATCH", "/api/v1/"+entity+"/"+id, fmt.Sprintf(`{"status":%q}`, status), 200)
 		shown(true)
+	}
+}
+
+// A thief who keeps still while the portal is closed to the customer is not let in again with him.
+func TestPortal_InvitedAnew(t *testing.T) {
+	s := newShop(t)
+	id := s.ids["EvaAcme"]
+	thief := s.customer(t, id)
+	thief.want(t, "POST", "/portal/api/v1/password", `{"password":"ladder quartz violin"}`, 204, "")
+	s.do(t, "system", "PATCH", "/api/v1/contact/"+id, `{"portal":false}`, 200)
+	s.customer(t, id)
+	s.guest().want(t, "POST", "/portal/api/v1/session", `{"email":"eva@acme.example","password":"ladder quartz violin"}`, 401, "")
+	thief.want(t, "GET", "/portal/api/v1/order", "", 401, "")
+}
+
+// Who may not let a contact use the portal gets no link of one who does: it would show him what that one sees.
+func TestPortal_InvitedByWhoMayNot(t *testing.T) {
+	s := newShop(t)
+	s.invite(t, s.ids["EvaAcme"])
+	s.made(t, "", "right", `{"role":"typist","entity":"contact","read":"all","edit":"all","fixed":["portal"]}`)
+	s.made(t, "", "user", `{"name":"Tom","email":"tom@example.com","roles":["typist"]}`)
+	s.do(t, "tom@example.com", "POST", "/api/v1/contact/"+s.ids["EvaAcme"]+"/invitation", "{}", 403)
+}
+
+// The address of who is no customer any more leaves the disk, also if he never comes back.
+func TestPortal_Forgets(t *testing.T) {
+	s := newShop(t)
+	s.invite(t, s.ids["EvaAcme"])
+	s.invite(t, s.ids["RuiAcme"])
+	s.do(t, "system", "DELETE", "/api/v1/contact/"+s.ids["EvaAcme"], "", 200)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), sweepEvery+time.Second)
+		defer cancel()
+		s.server.sweepPortal(ctx)
+	})
+	if left, err := s.keys.Customers(); err != nil || len(left) != 1 || left[0] != s.ids["RuiAcme"] {
+		t.Errorf("there are keys of %v, %v; want only Rui's", left, err)
 	}
 }

@@ -121,6 +121,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	defer end()
 	serving.Go(func() { s.tellOthers(telling) })
 	serving.Go(func() { s.sendLinks(telling) })
+	serving.Go(func() { s.sweepPortal(telling) })
 	serving.Go(func() { s.mailReports(telling) })
 	select {
 	case err := <-failed:

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,7 +22,6 @@ const (
 	LinkFor    = 15 * time.Minute   // one that he has asked for
 	maxLinks   = 5                  // that wait at once
 	maxNamed   = 5                  // customers with one e-mail address who are written to
-	sweepEvery = 24 * time.Hour
 )
 
 // PortalConfig says which customers a Portal lets in.
@@ -44,9 +42,6 @@ type Portal struct {
 	tries     *prometheus.CounterVec // way, outcome
 
 	addresses, accounts, asks, letters auth.Throttle
-
-	mu    sync.Mutex
-	swept time.Time // when the keys of who is no customer any more were looked for
 }
 
 // NewPortal returns a Portal.
@@ -160,9 +155,6 @@ func (p *Portal) Invite(ctx context.Context, contact crm.RecordID) (Key, error) 
 	}
 	if c.ID.IsZero() {
 		return Key{}, &crm.Error{Code: crm.CodeInvalid, Item: contact.String(), Message: "only a contact with an e-mail address who may use the portal can be invited"}
-	}
-	if err := p.sweep(ctx); err != nil {
-		return Key{}, err
 	}
 	return p.cut(c, WelcomeFor)
 }
@@ -337,7 +329,7 @@ func (p *Portal) Who(ctx context.Context, secret string, done bool) (Customer, a
 	}
 	c, err := p.with(ctx, id)
 	if err == nil && c.ID.IsZero() {
-		if err = p.forget(s.User); err == nil {
+		if err = p.Forget(s.User); err == nil {
 			err = errNoCustomer
 		}
 	}
@@ -349,8 +341,8 @@ func (p *Portal) Who(ctx context.Context, secret string, done bool) (Customer, a
 	return c, s, err
 }
 
-// forget takes away all by which somebody got in.
-func (p *Portal) forget(id string) error {
+// Forget takes away all by which somebody got in.
+func (p *Portal) Forget(id string) error {
 	if _, err := p.cfg.Sessions.End(func(s auth.Session) bool { return s.User == id }, p.cfg.Now()); err != nil {
 		return err
 	}
@@ -363,13 +355,8 @@ func (p *Portal) Leave(id string) error {
 	return err
 }
 
-// sweep forgets, once a day, who is no customer any more.
-func (p *Portal) sweep(ctx context.Context) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.cfg.Now().Sub(p.swept) < sweepEvery {
-		return nil
-	}
+// Sweep forgets who is no customer any more.
+func (p *Portal) Sweep(ctx context.Context) error {
 	ids, err := p.cfg.Keys.Customers()
 	if err != nil {
 		return err
@@ -382,12 +369,11 @@ func (p *Portal) sweep(ctx context.Context) error {
 			}
 		}
 		if c.ID.IsZero() {
-			if err := p.forget(text); err != nil {
+			if err := p.Forget(text); err != nil {
 				return err
 			}
 		}
 	}
-	p.swept = p.cfg.Now()
 	return nil
 }
 
