@@ -2,11 +2,14 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/reportfile"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
@@ -111,16 +114,45 @@ func (s *Server) sheet(ctx context.Context, rd *store.Reader, actor string, part
 	if err != nil {
 		return nil, err
 	}
-	if may, err := rd.To(access.Export); err != nil {
+	may, err := rd.To(access.Export)
+	if err != nil {
 		return nil, err
-	} else if may.Schema().Entity(e.Name) == nil {
+	}
+	if may.Schema().Entity(e.Name) == nil {
 		return nil, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you write these records into a file; ask who may, or an administrator"}
 	}
 	done, err := s.summarise(ctx, rd, actor, part.asked)
 	if err != nil {
 		return nil, err
 	}
+	if err := exportable(ctx, rd, may, done.def); err != nil {
+		return nil, err
+	}
 	v := &view{rd: rd, titles: map[crm.RecordID]string{}}
 	sheet := reportfile.New(part.title, done.def, done.Result, texts, v.title)
 	return sheet, v.err
+}
+
+// exportable refuses a report that counts a record which rd shows and may does not: grouped by name it is a list of them.
+func exportable(ctx context.Context, rd, may *store.Reader, def *report.Report) error {
+	if may.Whole(def.Entity.ID) {
+		return nil
+	}
+	l := query.List{Entity: def.Entity, Where: def.Where, Limit: query.MaxLimit}
+	for ctx.Err() == nil {
+		found, err := rd.List(l)
+		if err != nil {
+			return err
+		}
+		for _, rec := range found.Records {
+			if his, err := may.Record(rec.Entity, rec.ID); his == nil {
+				return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: def.Entity.Name,
+					Message: "the report counts records that your role does not let you write into a file; keep it to your own by a filter, or ask who may"}))
+			}
+		}
+		if l.Cursor = found.Next; l.Cursor == "" {
+			return nil
+		}
+	}
+	return ctx.Err()
 }

@@ -43,3 +43,17 @@ func TestDashboardFile(t *testing.T) {
 		t.Errorf("who may export only leads gets\n%s", got)
 	}
 }
+
+// A report by name is a list: who may export only his own records gets no file that counts those of others.
+func TestReportFile_OnlyOfWhatMayBeExported(t *testing.T) {
+	const sam = "sam@example.com"
+	m := newRightsSite(t)
+	id := m.make(t, "system", "user", `{"name":"Sam","email":%q,"roles":["sales"],"site":"lisbon"}`, sam)
+	m.make(t, "system", "lead", `{"last_name":"His","territory":"lis","owner":%q}`, id)
+	m.make(t, "system", "lead", `{"last_name":"Theirs","territory":"lis"}`)
+	const file = "/api/v1/reports/file?format=csv&entity=lead&group=last_name"
+	m.do(t, sam, "GET", file, "", 403)
+	if got := m.do(t, sam, "GET", file+"&filter=owner=='"+id+"'", "", 200); !strings.Contains(got, "His,1") {
+		t.Errorf("of his own he gets\n%s", got)
+	}
+}
