@@ -95,8 +95,8 @@ const ways = (groups: number) => [
   { value: "table", label: i18n.t("Table") },
   { value: "number", label: i18n.t("One number"), disabled: groups !== 0 },
   { value: "pivot", label: i18n.t("Pivot"), disabled: groups !== 2 },
-  { value: "bars", label: i18n.t("Bars"), disabled: groups === 0 },
-  { value: "line", label: i18n.t("Line"), disabled: groups === 0 },
+  { value: "bars", label: i18n.t("Bars"), disabled: groups === 0 || groups > 2 },
+  { value: "line", label: i18n.t("Line"), disabled: groups === 0 || groups > 2 },
   { value: "funnel", label: i18n.t("Funnel"), disabled: groups !== 1 },
   { value: "map", label: i18n.t("Map"), disabled: groups !== 1 },
 ];

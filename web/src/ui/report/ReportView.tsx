@@ -48,7 +48,8 @@ export function fitting(shown: Shown, shape: Pick<Shape, "groups">): Shown {
   const groups = shape.groups.length;
   if (shown === "number") return groups === 0 ? shown : "table";
   if (shown === "pivot") return groups === 2 ? shown : "table";
-  return groups === 0 ? "table" : shown;
+  const most = shown === "funnel" || shown === "map" ? 1 : 2;
+  return groups === 0 || groups > most ? "table" : shown;
 }
 
 function Shaped(props: { shape: Shape; entity: string; shown: Shown; name: string; height: number }) {

@@ -34,10 +34,11 @@ export function chartOf(shape: Shape): Chart {
     const measured = row.currency !== "" || !shape.currency;
     if (!measured && numberOf(row.values[0]) === 0) continue; // records without an amount
     const name = [second && named(second, row.groups[1]), row.currency].filter(Boolean).join(" · ");
-    let line = series.get(name);
+    const of = JSON.stringify([row.groups[1], row.currency]); // names may be alike
+    let line = series.get(of);
     if (!line) {
       line = { name, values: keys.map(() => (head.bucket ? 0 : null)), rows: keys.map(() => undefined) };
-      series.set(name, line);
+      series.set(of, line);
     }
     const at = keys.indexOf(key(row));
     line.values[at] = numberOf(row.values[0]);

@@ -45,6 +45,8 @@ export function shapeOf(schema: Schema, asked: Asked, result: Result): Shape | u
     return { label: field.label, field, bucket: column.bucket };
   });
   const filter = result.filter ?? "";
+  const currencyOf = (row: unknown[]) => (first > groups.length ? String(row[groups.length] ?? "") : "");
+  const inCurrency = currencyFilter(asked.currency ? [] : amountsOf(measures, paths), result.rows.map(currencyOf));
   const shape: Shape = {
     groups: heads,
     currency:
@@ -61,9 +63,13 @@ export function shapeOf(schema: Schema, asked: Asked, result: Result): Shape | u
     }),
     rows: result.rows.map((row) => ({
       groups: row.slice(0, groups.length),
-      currency: first > groups.length ? String(row[groups.length] ?? "") : "",
+      currency: currencyOf(row),
       values: row.slice(first),
-      filter: all(filter, ...heads.map((h, i) => condition(h, groups[i]?.path ?? "", row[i]))),
+      filter: all(
+        filter,
+        ...heads.map((h, i) => condition(h, groups[i]?.path ?? "", row[i])),
+        inCurrency(currencyOf(row)),
+      ),
     })),
     totals: result.totals.slice(first),
     before: result.before?.slice(first),
@@ -71,6 +77,23 @@ export function shapeOf(schema: Schema, asked: Asked, result: Result): Shape | u
   };
   if (!asked.sort) inOrder(shape);
   return shape;
+}
+
+// amountsOf are the fields of money that measures are of.
+function amountsOf(measures: Measure[], paths: Field[]): string[] {
+  const words = measures.flatMap((m) => (m.fn === "count" ? [] : m.of.split(/[^\w.]+/)));
+  return paths.filter((f) => f.money && words.includes(f.name)).map((f) => f.name);
+}
+
+// currencyFilter returns how to tell the records of a row from those of the other currencies that a report has.
+function currencyFilter(amounts: string[], ofRows: string[]): (currency: string) => string {
+  const currencies = [...new Set(ofRows)];
+  // Amounts compare only with those of their own currency.
+  const of = (currency: string) => amounts.map((a) => `${a} >= "0 ${currency}" || ${a} < "0 ${currency}"`).join(" || ");
+  return (currency) => {
+    if (amounts.length === 0 || currencies.length < 2) return "";
+    return currency ? of(currency) : `!(${currencies.filter(Boolean).map(of).join(" || ")})`;
+  };
 }
 
 // inOrder has choices stand as they follow each other, not by the alphabet.
