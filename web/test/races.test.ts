@@ -91,6 +91,18 @@ test("a double click answers a case once, and what is typed meanwhile stays", as
   expect(sent).toBe(1);
 });
 
+test("a report that cannot be deleted says so", async ({ page }) => {
+  await page.goto("/app/reports/new?entity=queue&group=name&shown=table");
+  await button(page, "Save…").click();
+  await page.getByRole("textbox", { name: "Name", exact: true }).fill("Here to stay");
+  await button(page, "Save").click();
+  await heading(page, "Here to stay");
+  await page.route(/\/saved_report\//, (route) => route.fulfill({ status: 403, json: { code: "forbidden" } }));
+  await button(page, "More").click();
+  await page.getByRole("menuitem", { name: "Delete the report" }).click();
+  await page.getByText("Nothing was saved").waitFor();
+});
+
 test("Enter in the palette opens what was typed last", async ({ page, make }) => {
   await make("account", { name: "Quokka Tours", territory });
   await make("account", { name: "Wombat Works", territory });

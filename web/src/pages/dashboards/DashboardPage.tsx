@@ -1,6 +1,5 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Menu, Select, Skeleton, Stack, Text, Title } from "@mantine/core";
-import { notifications } from "@mantine/notifications";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import {
@@ -19,6 +18,7 @@ import { AsOf } from "../../ui/report/AsOf";
 import { FileMenu } from "../../ui/report/FileMenu";
 import { stockName } from "../../ui/report/names";
 import { Schedules } from "../../ui/report/Schedules";
+import { unsaved } from "../../ui/unsaved";
 import { between } from "./arrange";
 import classes from "./dashboard.module.css";
 import { Naming } from "./Naming";
@@ -41,10 +41,13 @@ export function DashboardPage() {
       return makeDashboard(of.name, places);
     },
     onSuccess: (made) => open(made, true),
-    onError: (error) =>
-      notifications.show({ color: "red", title: i18n.t("Nothing was saved"), message: error.message }),
+    onError: unsaved,
   });
-  const remove = useMutation({ mutationFn: removeDashboard, onSuccess: () => navigate({ to: "/dashboards" }) });
+  const remove = useMutation({
+    mutationFn: removeDashboard,
+    onSuccess: () => navigate({ to: "/dashboards" }),
+    onError: unsaved,
+  });
   const dashboard = shown.data?.data;
   const current = dashboard ?? list.data?.find((d) => d.id === chosen);
   const mine = current?.by === me;

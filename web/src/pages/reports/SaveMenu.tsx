@@ -7,6 +7,7 @@ import { placing, type Saved, useArrange, useDashboards, useRemoveReport, useSav
 import type { Schema } from "../../api/types";
 import { useSession } from "../../api/who";
 import { stockName } from "../../ui/report/names";
+import { unsaved } from "../../ui/unsaved";
 
 interface Props {
   schema: Schema;
@@ -36,7 +37,11 @@ export function SaveMenu({ schema, saved, asked, changed }: Props) {
   return (
     <>
       {mine && changed && (
-        <Button size="xs" loading={save.isPending} onClick={() => save.mutate(asked, { onSuccess: done })}>
+        <Button
+          size="xs"
+          loading={save.isPending}
+          onClick={() => save.mutate(asked, { onSuccess: done, onError: unsaved })}
+        >
           {i18n.t("Save")}
         </Button>
       )}
@@ -59,7 +64,9 @@ export function SaveMenu({ schema, saved, asked, changed }: Props) {
             {mine && (
               <Menu.Item
                 color="red"
-                onClick={() => remove.mutate(saved.id, { onSuccess: () => navigate({ to: "/reports" }) })}
+                onClick={() =>
+                  remove.mutate(saved.id, { onSuccess: () => navigate({ to: "/reports" }), onError: unsaved })
+                }
               >
                 {i18n.t("Delete the report")}
               </Menu.Item>
@@ -97,6 +104,7 @@ function Onto({ report }: { report: string }) {
           onClick={() =>
             arrange.mutate(placing(d.id, { report, place: Date.now() / 1000, width: 2 }), {
               onSuccess: () => navigate({ to: `/dashboards/${d.id}` }),
+              onError: unsaved,
             })
           }
         >

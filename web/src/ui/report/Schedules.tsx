@@ -4,6 +4,7 @@ import { useDisclosure } from "@mantine/hooks";
 import { type FormEvent, useState } from "react";
 import { type Mailed, type Schedule, useMails, useRemoveSchedule, useSchedule, useSchedules } from "../../api/reports";
 import { useSession } from "../../api/who";
+import { unsaved } from "../unsaved";
 
 // Schedules has a report or a dashboard sent by mail, day by day, week by week or month by month.
 export function Schedules({ of }: { of: Mailed }) {
@@ -60,7 +61,7 @@ function Inside({ of }: { of: Mailed }) {
           </div>
           <CloseButton
             aria-label={i18n.t("No longer: {what}", { what: said(s) })}
-            onClick={() => remove.mutate(s.id)}
+            onClick={() => remove.mutate(s.id, { onError: unsaved })}
           />
         </Group>
       ))}
