@@ -91,6 +91,22 @@ test("a double click answers a case once, and what is typed meanwhile stays", as
   expect(sent).toBe(1);
 });
 
+test("a call is saved once, however often the keys are pressed", async ({ page }) => {
+  await page.goto("/app/call?number=5550177");
+  const said = page.getByLabel("What was said?");
+  await page.getByRole("heading", { level: 1, name: "Unknown caller" }).waitFor();
+  let sent = 0;
+  page.on("request", (r) => r.url().endsWith("/mutations") && sent++);
+  const release = await hold(page, /\/mutations$/);
+  await said.press("Control+Enter");
+  await said.fill("Asks for a catalogue");
+  await said.press("Control+Enter");
+  await said.press("Control+Enter");
+  release();
+  await page.getByText("Saved: a call of").waitFor();
+  expect(sent).toBe(1);
+});
+
 test("a report that cannot be deleted says so", async ({ page }) => {
   await page.goto("/app/reports/new?entity=queue&group=name&shown=table");
   await button(page, "Save…").click();

@@ -29,7 +29,9 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
     if (!draft.typed.began) draft.type(field("began"), began);
     draft.type(field(name), value);
   };
+  const mutationKey = ["call", number];
   const save = useMutation({
+    mutationKey,
     mutationFn: () => {
       const of = caller ? { [caller.entity]: caller.id } : {};
       const [line = ""] = text("said").trim().split("\n");
@@ -71,6 +73,10 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
       if (caller) queries.invalidateQueries({ queryKey: ["item", caller.entity, caller.id] });
     },
   });
+  const empty = text("said").trim() === "" && text("next").trim() === "";
+  const submit = () => {
+    if (!empty && !queries.isMutating({ mutationKey })) save.mutate();
+  };
   const result = activity?.fields.find((f) => f.name === "result");
   return (
     <Paper
@@ -79,7 +85,7 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
       p="md"
       aria-label={i18n.t("This call")}
       onKeyDown={(e) => {
-        if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) save.mutate();
+        if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) submit();
       }}
     >
       <Stack gap="sm">
@@ -128,11 +134,7 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
           />
         </Group>
         <Group gap="sm">
-          <Button
-            onClick={() => save.mutate()}
-            loading={save.isPending}
-            disabled={text("said").trim() === "" && text("next").trim() === ""}
-          >
+          <Button onClick={submit} loading={save.isPending} disabled={empty}>
             {i18n.t("Save the call")}
           </Button>
           <Text size="sm" role="status">
