@@ -107,6 +107,17 @@ test("a call is saved once, however often the keys are pressed", async ({ page }
   expect(sent).toBe(1);
 });
 
+test("the desk keeps the case that it has opened with", async ({ page, make }) => {
+  const account = await make("account", { name: "Patient Pottery", territory });
+  const queue = await make("queue", { name: "Kilns" });
+  await make("case", { subject: "A cracked jug", account, queue, status: "pending" });
+  await page.goto(`/app/desk?queue=${queue}`);
+  await page.getByLabel("Your answer").fill("Glue it");
+  await make("case", { subject: "A kiln on fire", account, queue, priority: "urgent" });
+  await page.getByRole("button", { name: "A kiln on fire" }).waitFor();
+  expect(await page.getByRole("button", { name: "A cracked jug" }).getAttribute("aria-current")).toBe("true");
+});
+
 test("a report that cannot be deleted says so", async ({ page }) => {
   await page.goto("/app/reports/new?entity=queue&group=name&shown=table");
   await button(page, "Save…").click();

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Badge, NavLink, Skeleton, Text, Title } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
-import { useEffect, useLayoutEffect, useRef } from "react";
+import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useEntity } from "../../api/hooks";
 import { Brief } from "../../ui/Brief";
 import { Countdown } from "../../ui/Countdown";
@@ -31,7 +31,10 @@ export function DeskPage() {
   const me = useMe();
   const all = list.data?.cases ?? [];
   const cases = all.filter((c) => within(c, look.queue, me?.id));
-  const chosen = look.case ?? cases[0]?.id;
+  // A case that comes in above does not take the place of the one that is being answered.
+  const [shown, setShown] = useState<string>();
+  const chosen = look.case ?? (cases.find((c) => c.id === shown) ?? cases[0])?.id;
+  if (chosen !== shown) setShown(chosen);
   const here = all.find((c) => c.id === chosen);
   const go = (next: Look) => navigate({ to: "/desk", search: { ...look, ...next } as never, replace: true });
   useEffect(() => {
