@@ -119,7 +119,9 @@ function Case({ me, id }: { me: Me; id: string }) {
             {said?.items.map((m) => (
               <Said key={m.id} text={String(m.body)} at={m.created_at} mine={m.from === "customer"} />
             ))}
-            {asked.resolution ? <Said text={String(asked.resolution)} at={asked.closed_at} /> : null}
+            {asked.resolution && !said?.items.some((m) => m.body === asked.resolution) ? (
+              <Said text={String(asked.resolution)} at={asked.closed_at} />
+            ) : null}
           </Stack>
           <form onSubmit={send}>
             <Stack gap="xs">

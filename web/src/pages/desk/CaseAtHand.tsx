@@ -27,12 +27,13 @@ import { choiceOf } from "../../ui/labels";
 import { Articles } from "./Articles";
 import { dueOf, type Named } from "./cases";
 import css from "./desk.module.css";
+import { useTalk } from "./talk";
 
 const text = { id: 0, name: "text", label: "", kind: "text" } as const;
 
 interface Change {
   fields?: Fields; // of the case
-  says?: Fields; // of a new activity
+  says?: Fields; // of a new activity; who uses the portal gets its body as a message
   button?: string; // that was pressed
 }
 
@@ -40,11 +41,9 @@ interface Change {
 export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
   const item = useItem("case", id);
   const entity = useEntity("case");
-  const said = useQuery({
-    queryKey: ["list", "activity", "of", "case", id],
-    queryFn: ({ signal }) =>
-      page("activity", { filter: `case == "${id}"`, sort: "-at", limit: 20, expand: "*" }, signal),
-  });
+  const said = useTalk(id);
+  const contact = useItem("contact", (item.data?.contact as Named | undefined)?.id ?? "");
+  const inPortal = useEntity("message") !== undefined && contact.data?.portal === true;
   const draft = useDraft(`case/${id}/answer`);
   const [handing, setHanding] = useState(false);
   const answer = String(draft.typed.text ?? "");
@@ -54,7 +53,8 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
     mutationFn: ({ fields, says }: Change) => {
       const ops: Op[] = [];
       const at = new Date().toISOString();
-      if (says) ops.push({ op: "create", entity: "activity", fields: { case: id, at, ...says } });
+      if (says && inPortal) ops.push({ op: "create", entity: "message", fields: { case: id, body: says.body } });
+      else if (says) ops.push({ op: "create", entity: "activity", fields: { case: id, at, ...says } });
       if (fields && item.data) ops.push({ op: "patch", entity: "case", record: id, seen: tokenOf(item.data), fields });
       return mutate("case.desk", ops);
     },
@@ -65,6 +65,7 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
       queries.invalidateQueries({ queryKey: ["item", "case", id] });
       queries.invalidateQueries({ queryKey: ["list", "case"] });
       queries.invalidateQueries({ queryKey: ["list", "activity"] });
+      queries.invalidateQueries({ queryKey: ["list", "message"] });
     },
   });
   if (item.error && !item.data) return <Alert color="red">{item.error.message}</Alert>;
@@ -89,7 +90,7 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
       size="compact-sm"
       variant={main ? "filled" : "default"}
       loading={edit.isPending && edit.variables.button === label}
-      disabled={edit.isPending}
+      disabled={edit.isPending || contact.isLoading}
       onClick={(event) => {
         // The second click may come before the button is disabled, or when another stands in its place.
         if (event.detail < 2 && !queries.isMutating({ mutationKey })) edit.mutate({ ...change, button: label });
@@ -125,13 +126,13 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
       </Text>
       {Boolean(c.description) && <Text className={css.said}>{String(c.description)}</Text>}
       <Stack component="ol" gap="xs" p={0} my="sm" className={css.talk} aria-label={i18n.t("What was said")}>
-        {[...(said.data?.items ?? [])].reverse().map((a) => (
-          <li key={a.id} data-direction={String(a.direction ?? "")}>
+        {said.map((s) => (
+          <li key={s.id} data-direction={s.direction}>
             <Text size="xs" c="dimmed">
-              {[(a.owner as Named | undefined)?.title, ago(String(a.at))].filter(Boolean).join(" · ")}
+              {[s.who, ago(s.at)].filter(Boolean).join(" · ")}
             </Text>
             <Text size="sm" className={css.said}>
-              {String(a.body ?? a.subject ?? "")}
+              {s.text}
             </Text>
           </li>
         ))}
@@ -140,6 +141,9 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
         <Stack gap="xs">
           <Textarea
             label={i18n.t("Your answer")}
+            description={
+              inPortal ? i18n.t("The customer reads it in the portal.") : i18n.t("It is noted here, and not sent.")
+            }
             autosize
             minRows={3}
             maxRows={14}
