@@ -43,8 +43,8 @@ export const test = base.extend<Fixtures>({
 export const browse = (): Promise<Browser> =>
   chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args: ["--no-sandbox"] });
 
-// signIn opens the app at a node as somebody. What the browser refuses or a script throws fails the test.
-export async function signIn(browser: Browser, at: Place, email: string, look: Look = {}): Promise<Page> {
+// visit opens a browser that nobody has used. What it refuses or a script throws fails the test.
+export async function visit(browser: Browser, at: Place, look: Look = {}): Promise<Page> {
   const context = await browser.newContext({
     baseURL: at.address,
     locale: look.language ?? "en",
@@ -60,6 +60,12 @@ export async function signIn(browser: Browser, at: Place, email: string, look: L
   page.on("console", (message) => {
     if (message.type() === "error" && /Content Security|Trusted/.test(message.text())) throw new Error(message.text());
   });
+  return page;
+}
+
+// signIn opens the app at a node as somebody.
+export async function signIn(browser: Browser, at: Place, email: string, look: Look = {}): Promise<Page> {
+  const page = await visit(browser, at, look);
   await page.goto("/signin?next=/app/");
   await page.locator("[name=email]").fill(email);
   await page.locator("[name=password]").fill(password);

@@ -1,6 +1,5 @@
-import { createRequire } from "node:module";
 import { expect } from "vitest";
-import { barriers, test } from "./browser";
+import { barriers, test, visit } from "./browser";
 import type { Cluster } from "./cluster";
 
 // made makes a record at a branch and returns its id.
@@ -37,13 +36,7 @@ test("a customer follows an order, asks for help, and is answered", async ({ clu
   await clerk.getByRole("button", { name: "Invite to the portal" }).click();
   const link = await clerk.getByLabel("Link for the customer").inputValue();
 
-  const context = await browser.newContext({
-    viewport: { width: 390, height: 844 },
-    locale: "en",
-    reducedMotion: "reduce",
-  });
-  await context.addInitScript({ path: createRequire(import.meta.url).resolve("axe-core/axe.min.js") });
-  const page = await context.newPage();
+  const page = await visit(browser, cluster.at("sydney"), { phone: true });
   await page.goto(link);
   await page.getByRole("heading", { level: 1 }).waitFor();
   expect.soft(await barriers(page)).toEqual([]);
@@ -56,11 +49,13 @@ test("a customer follows an order, asks for help, and is answered", async ({ clu
   await page.getByRole("link", { name: "Invoices" }).click();
   await page.locator("a.row").click();
   await page.getByText("Left to pay").waitFor();
+  expect.soft(await barriers(page)).toEqual([]);
 
   await page.getByRole("link", { name: "Help" }).click();
   await page.getByRole("button", { name: "Ask a question" }).click();
   await page.getByLabel("What is it about?").fill("The ink is green");
   await page.getByLabel("Your question").fill("I wanted blue. <b>Really</b> 🙂");
+  expect.soft(await barriers(page)).toEqual([]);
   await page.getByRole("button", { name: "Send" }).click();
   await page.waitForURL(/help\/[0-9a-f-]{36}$/);
 
@@ -68,6 +63,14 @@ test("a customer follows an order, asks for help, and is answered", async ({ clu
   await clerk.getByLabel("Answer to the customer").fill("We send you the blue one today.");
   await clerk.getByRole("button", { name: "Send to the customer" }).click();
   await page.getByText("We send you the blue one today.").waitFor(); // by itself
+  await page.getByLabel("Your answer").fill("Two bottles, please.");
+  await page.getByRole("button", { name: "Send" }).click();
+
+  await clerk.goto(`/app/desk?case=${page.url().split("/").pop()}`);
+  await clerk.getByRole("list", { name: "What was said" }).getByText("Two bottles, please.").waitFor();
+  await clerk.getByLabel("Your answer").fill("Both are on their way.");
+  await clerk.getByRole("button", { name: "Answer", exact: true }).click();
+  await page.getByText("Both are on their way.").waitFor();
   await page.getByRole("radio", { name: "5 stars" }).check({ force: true });
   await page.getByRole("button", { name: "Send" }).last().click();
   await page.getByText("you gave 5 of 5 stars").waitFor();
@@ -83,5 +86,15 @@ test("a customer follows an order, asks for help, and is answered", async ({ clu
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Saved.").waitFor();
   expect.soft(await barriers(page)).toEqual([]);
-  await context.close();
+
+  // Who seems to be out is out, and leaves nothing to who sits down next.
+  await page.goto(new URL("/portal/help/new", link).href);
+  await page.getByLabel("Your question").fill("Between us");
+  await page.route("**/session", (route) => route.abort(), { times: 1 });
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.getByRole("alert").getByText("(unreachable)").waitFor();
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.getByLabel("E-mail address").waitFor();
+  expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain("Between us");
+  await page.context().close();
 });

@@ -14,10 +14,11 @@ import {
   Title,
 } from "@mantine/core";
 import { useEffect, useState } from "react";
-import { ask, type Fault, follow, onEnd } from "./ask";
+import { ask, type Fault, follow, onEnd, plain } from "./ask";
 import { Cases } from "./Cases";
 import { Details } from "./Details";
 import { Invoices } from "./Invoices";
+import { forgetKept } from "./kept";
 import { choose, type Language, languages } from "./language";
 import { Orders } from "./Orders";
 import { leads, usePlace } from "./place";
@@ -69,6 +70,16 @@ function Known({ about }: { about: About }) {
     onEnd(() => setMe(null));
     ask<Me>("GET", "session").then(setMe, (f: Fault) => (f.status === 401 ? setMe(null) : setFault(f)));
   }, []);
+  const leave = async () => {
+    setFault(undefined);
+    try {
+      await ask("DELETE", "session");
+    } catch (error) {
+      if ((error as Fault).status !== 401) return setFault(error as Fault); // the session still lets in
+    }
+    forgetKept();
+    setMe(null);
+  };
   const known = Boolean(me);
   useEffect(() => (known ? follow() : undefined), [known]);
   return (
@@ -86,15 +97,15 @@ function Known({ about }: { about: About }) {
             data={Object.entries(languages).map(([value, label]) => ({ value, label }))}
           />
           {me && (
-            <Button size="xs" variant="default" onClick={() => ask("DELETE", "session").finally(() => setMe(null))}>
+            <Button size="xs" variant="default" onClick={leave}>
               {i18n.t("Sign out")}
             </Button>
           )}
         </Group>
       </Group>
-      {fault && me === undefined && (
+      {fault && me !== null && (
         <Alert color="red" role="alert">
-          {i18n.t("This cannot be shown now. Try again in a moment.")}
+          {me ? plain(fault) : i18n.t("This cannot be shown now. Try again in a moment.")}
         </Alert>
       )}
       {me === null && <SignIn about={about} onIn={setMe} />}
