@@ -84,10 +84,16 @@ export async function hold(page: Page, url: RegExp): Promise<() => void> {
   return release;
 }
 
-// barriers are what axe finds on a page that keeps people from using it.
-export async function barriers(page: Page): Promise<string[]> {
-  const { violations } = await page.evaluate(() =>
-    (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"] }),
+// barriers are what axe finds on a page that keeps people from using it. With sizes it also measures what is to be
+// pressed, its one rule of WCAG 2.2.
+export async function barriers(page: Page, sizes = false): Promise<string[]> {
+  const { violations } = await page.evaluate(
+    (enabled) =>
+      (window as unknown as { axe: typeof axe }).axe.run({
+        resultTypes: ["violations"],
+        rules: { "target-size": { enabled } },
+      }),
+    sizes,
   );
   return violations.flatMap((v) => v.nodes.map((node) => `${v.id}: ${node.html}\n${node.failureSummary}`));
 }

@@ -85,7 +85,7 @@ function Part({ label, of, section, shows, note }: PartProps) {
         {label}
       </Title>
       {section.items.map((item) => (
-        <Group key={item.id} gap="sm" justify="space-between" wrap="nowrap">
+        <Group key={item.id} gap="sm" mih={28} justify="space-between" wrap="nowrap">
           <Anchor component={Link} to="/$entity/$id" params={{ entity: of, id: item.id } as never} size="sm" truncate>
             {titleOf(entity, item) || entity.label}
           </Anchor>
