@@ -22,11 +22,12 @@ const maxReportRows = 10_000
 type ReportText struct {
 	Columns []ColumnText        `json:"columns"`
 	Rows    [][]json.RawMessage `json:"rows"`
-	Totals  []json.RawMessage   `json:"totals"`           // by column; null for groups
-	Scanned int                 `json:"scanned"`          // records looked at
-	Mixed   int                 `json:"mixed"`            // records left out because their amounts are of different currencies
-	Filter  string              `json:"filter,omitempty"` // of the records that count, with the period
-	Before  []json.RawMessage   `json:"before,omitempty"` // totals of the period before, if there is one and nothing is grouped
+	Totals  []json.RawMessage   `json:"totals"`            // by column; null for groups
+	Scanned int                 `json:"scanned"`           // records looked at
+	Mixed   int                 `json:"mixed"`             // records left out because their amounts are of different currencies
+	Omitted int                 `json:"omitted,omitempty"` // rows beyond the most that an answer has, if no limit was asked for; totals count them
+	Filter  string              `json:"filter,omitempty"`  // of the records that count, with the period
+	Before  []json.RawMessage   `json:"before,omitempty"`  // totals of the period before, if there is one and nothing is grouped
 
 	RateDate string        `json:"rate_date,omitempty"` // of amounts in one currency: the path to the day whose rate counts
 	Unrated  []UnratedText `json:"unrated,omitempty"`   // records left out because there is no exchange rate for their amounts
@@ -171,8 +172,14 @@ func (s *Server) summarise(ctx context.Context, rd *store.Reader, actor string, 
 	if err != nil {
 		return out, err
 	}
-	if out.Result, err = s.columns.Run(ctx, rd, out.def); err != nil || before == "" {
+	if out.Result, err = s.columns.Run(ctx, rd, out.def); err != nil {
 		return out, err
+	}
+	if q.Limit > 0 {
+		out.Omitted = 0 // who asks for the first ten misses nothing
+	}
+	if before == "" {
+		return out, nil
 	}
 	past := *out.def
 	if past.Where, err = query.Parse(rd.Schema(), past.Entity, before); err != nil {
@@ -212,6 +219,9 @@ func (result summary) append(dst []byte, v *view) []byte {
 	dst = appendRow(append(dst, `],"totals":`...), result.Totals, groups, v)
 	dst = strconv.AppendInt(append(dst, `,"scanned":`...), int64(result.Scanned), 10)
 	dst = strconv.AppendInt(append(dst, `,"mixed":`...), int64(result.Mixed), 10)
+	if result.Omitted > 0 {
+		dst = strconv.AppendInt(append(dst, `,"omitted":`...), int64(result.Omitted), 10)
+	}
 	if result.filter != "" {
 		dst = appendString(append(dst, `,"filter":`...), result.filter)
 	}

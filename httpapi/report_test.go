@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // 100 EUR and 10 USD; the rate of the order's day counts, not that of the day it was wanted on.
@@ -32,4 +34,24 @@ func TestReport_InOneCurrency(t *testing.T) {
 	}
 	s.run(t, scenario{name: "no currency is the organisation's own", method: "GET", path: "/api/v1/reports?entity=order&measure=sum(total)&currency=own", status: 400, code: "invalid"})
 	s.run(t, scenario{name: "a date for nothing", method: "GET", path: "/api/v1/reports?entity=order&rate_date=order_date", status: 400, code: "invalid"})
+}
+
+func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
+	s := newSite(t, nil)
+	for n := 0; n < maxReportRows+2; {
+		m := MutationText{Intent: "test"}
+		for ; n < maxReportRows+2 && len(m.Ops) < 250; n++ {
+			name := fmt.Appendf(nil, `"p%d"`, n)
+			m.Ops = append(m.Ops, crm.OpText{Op: "create", Entity: "product", Fields: map[string]json.RawMessage{"name": name, "code": name}})
+		}
+		_, err := s.client.Mutate(t.Context(), m, 0)
+		must(t, err)
+	}
+	for limit, want := range map[int]int{0: 2, 10: 0} {
+		r, _, err := s.client.Report(t.Context(), Summary{Entity: "product", Group: "name", Measure: "count", Limit: limit})
+		must(t, err)
+		if r.Omitted != want {
+			t.Errorf("with limit %d it has %d rows and omits %d, want %d", limit, len(r.Rows), r.Omitted, want)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package reportfile
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -12,7 +13,7 @@ import (
 // A Sheet is the table of one report.
 type Sheet struct {
 	Title  string // "": it goes by that of the file
-	Note   string // why there is no table
+	Note   string // why there is no table, or what it lacks
 	Heads  []string
 	Kinds  []crm.Kind // of the columns
 	Rows   [][]Cell
@@ -29,7 +30,7 @@ func Missing(name, why string) *Sheet { return &Sheet{Title: name, Note: why} }
 
 // New lays out a result. Title names the record that a field links to.
 func New(name string, def *report.Report, result *report.Result, texts *web.Texts, title func(*crm.Field, crm.RecordID) string) *Sheet {
-	s := &Sheet{Title: name, texts: texts}
+	s := &Sheet{Title: name, Note: leftOut(result, texts), texts: texts}
 	first := len(result.Columns) - len(def.Measures)
 	for i, c := range result.Columns {
 		s.Kinds = append(s.Kinds, c.Kind)
@@ -63,6 +64,24 @@ func New(name string, def *report.Report, result *report.Result, texts *web.Text
 		s.Totals[0].Text = texts.Say("Total")
 	}
 	return s
+}
+
+// leftOut says what the rows lack, as the app does.
+func leftOut(result *report.Result, texts *web.Texts) string {
+	unrated := 0
+	for _, u := range result.Unrated {
+		unrated += u.Records
+	}
+	var notes []string
+	note := func(text string, n int) {
+		if n > 0 {
+			notes = append(notes, texts.Say(text)+": "+strconv.Itoa(n)+".")
+		}
+	}
+	note("Further rows that only the total counts", result.Omitted)
+	note("Records left out because their currencies differ", result.Mixed)
+	note("Records left out because there is no exchange rate", unrated)
+	return strings.Join(notes, " ")
 }
 
 func (s *Sheet) group(g report.Group, v crm.Value, title func(*crm.Field, crm.RecordID) string) string {

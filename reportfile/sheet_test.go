@@ -52,6 +52,14 @@ func TestSheet_CSV(t *testing.T) {
 	}
 }
 
+func TestSheet_SaysWhatIsLeftOut(t *testing.T) {
+	result := &report.Result{Omitted: 7, Unrated: []report.Unrated{{Records: 1}, {Records: 2}}}
+	got := New("", &report.Report{}, result, web.In("es"), nil).Note
+	if want := "Filas adicionales que solo cuentan en el total: 7. Registros omitidos porque no hay tipo de cambio: 3."; got != want {
+		t.Errorf("the note is %q, want %q", got, want)
+	}
+}
+
 func TestSheet_InFrench(t *testing.T) {
 	s := sheet(t, "fr-CA")
 	if s.Heads[4] != "Montant" || s.Rows[0][4].Text != "1\u00a0234\u00a0567,89" || s.Rows[1][4].Text != "-0,50" {

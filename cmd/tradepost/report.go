@@ -70,6 +70,9 @@ func (c *cli) showReport(ctx context.Context, api *httpapi.Client, s httpapi.Sum
 	if err != nil {
 		return err
 	}
+	if r.Omitted > 0 {
+		c.note("%d further rows are only in the total: give a --filter, or group more coarsely", r.Omitted)
+	}
 	if r.Mixed > 0 {
 		c.note("%d records were left out: their amounts are of different currencies", r.Mixed)
 	}

@@ -21,6 +21,7 @@ type Result struct {
 	Columns []Column
 	Rows    [][]crm.Value
 	Totals  []crm.Value // by column, over all groups, Limit notwithstanding; Null for groups and for amounts of several currencies
+	Omitted int         // rows beyond Limit
 	Scanned int         // live records looked at, before the filter
 	Mixed   int         // records that passed the filter but were left out: their amounts are of different currencies
 	Unrated []Unrated   // records that passed the filter but were left out: there is no rate for their amounts; by currency
@@ -76,6 +77,7 @@ func (r *run) result() (*Result, error) {
 	if limit := r.def.Limit; limit > 0 && limit < len(out.Rows) {
 		out.Rows = slices.Clone(out.Rows[:limit])
 	}
+	out.Omitted = len(all) - len(out.Rows)
 	out.Totals, err = r.totals(all)
 	return out, err
 }

@@ -44,6 +44,7 @@ export interface Result {
   totals: unknown[];
   before?: unknown[]; // totals of the period before
   filter?: string; // of the records that count
+  omitted?: number; // rows beyond the most that an answer has
   mixed: number;
   unrated?: { currency: string; records: number }[];
 }

@@ -79,18 +79,17 @@ function Shaped(props: { shape: Shape; entity: string; shown: Shown; name: strin
 }
 
 function LeftOut({ result }: { result: Result }) {
-  const unrated = result.unrated?.reduce((sum, u) => sum + u.records, 0) ?? 0;
-  if (result.mixed + unrated === 0) return null;
+  const unrated = result.unrated?.reduce((sum, u) => sum + u.records, 0);
+  const notes: [string, number | undefined][] = [
+    [i18n.t("Further rows that only the total counts"), result.omitted],
+    [i18n.t("Records left out because their currencies differ"), result.mixed],
+    [i18n.t("Records left out because there is no exchange rate"), unrated],
+  ];
+  const said = notes.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
+  if (said.length === 0) return null;
   return (
     <Text size="xs" c="dimmed">
-      {result.mixed > 0 &&
-        i18n.t("{n, plural, one {# record is} other {# records are}} left out: the currencies differ.", {
-          n: result.mixed,
-        })}{" "}
-      {unrated > 0 &&
-        i18n.t("{n, plural, one {# record is} other {# records are}} left out: there is no exchange rate.", {
-          n: unrated,
-        })}
+      {said.join(" ")}
     </Text>
   );
 }
