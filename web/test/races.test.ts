@@ -1,25 +1,7 @@
-import type { BrowserContext, Page } from "playwright-core";
+import type { Page } from "playwright-core";
 import { expect } from "vitest";
-import { barriers, test as base, hold, signIn } from "./browser";
-
-let context: BrowserContext | undefined; // one sign-in serves all; it ends with the browser
-
-const test = base.extend<{ page: Page; make: (entity: string, fields: Record<string, string>) => Promise<string> }>({
-  page: async ({ browser, cluster }, use) => {
-    const page = await (context?.newPage() ?? signIn(browser, cluster.at("sydney"), "ana@example.com"));
-    context = page.context();
-    await use(page);
-    await page.unrouteAll({ behavior: "ignoreErrors" });
-    await page.close();
-  },
-  make: ({ cluster }, use) =>
-    use(async (entity, fields) => {
-      const id = crypto.randomUUID();
-      const pairs = Object.entries({ id, ...fields }).map(([f, v]) => `${f}=${v}`);
-      await cluster.run("sydney", "record", "create", entity, ...pairs);
-      return id;
-    }),
-});
+import { barriers, hold } from "./browser";
+import { test } from "./clerk";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const heading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();

@@ -42,7 +42,8 @@ function NewRecord({ entity }: { entity: Entity }) {
   const draft = useDraft(`${entity.name}/new`);
   const [faults, setFaults] = useState<Faults>({});
   const [saving, setSaving] = useState(false);
-  const [id] = useState(() => draft.seen || newID());
+  const [untouched] = useState(newID);
+  const id = draft.seen || untouched; // it ends with the draft: the next one is another record, in every tab
   const sections = entity.shown.page.map((s) => ({
     label: s.label,
     fields: fieldsOf(entity, s.fields).filter((f) => !f.read_only),
@@ -98,7 +99,7 @@ function NewRecord({ entity }: { entity: Entity }) {
                   <Input
                     field={field}
                     typed={typed[field.name] ?? null}
-                    onType={(value) => draft.type(field, value, id)}
+                    onType={(value) => draft.type(field, value, newID())}
                     error={faults[field.name]}
                     focus={i === 0 && j === 0}
                   />

@@ -1,0 +1,33 @@
+import { readFile } from "node:fs/promises";
+import type { Page } from "playwright-core";
+import { expect } from "vitest";
+import { barriers, hold, signIn } from "./browser";
+import { test } from "./clerk";
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const heading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();
+const territory = "sydney";
+
+// found are the values that a field has in the records of a filter.
+async function found(page: Page, entity: string, filter: string, field: string): Promise<unknown[]> {
+  const answer = await page.request.get(`/api/v1/${entity}`, { params: { filter, sort: field } });
+  return (await answer.json()).items.map((item: Record<string, unknown>) => item[field]);
+}
+
+test("a form in a second tab makes a second record", async ({ page }) => {
+  const name = (tab: Page) => tab.locator("input[name=last_name]");
+  await page.goto("/app/lead/new");
+  await name(page).fill("Twintab First");
+  const second = await page.context().newPage();
+  await second.goto("/app/lead/new");
+  await expect.poll(() => name(second).inputValue()).toBe("Twintab First");
+  await name(page).press("Control+Enter");
+  await heading(page, "Twintab First");
+  await expect.poll(() => name(second).inputValue()).toBe("");
+  await name(second).fill("Twintab Second");
+  await name(second).press("Control+Enter");
+  await heading(second, "Twintab Second");
+  await second.close();
+  const both = await found(page, "lead", 'last_name.startsWith("Twintab")', "last_name");
+  expect(both).toEqual(["Twintab First", "Twintab Second"]);
+});
