@@ -31,3 +31,16 @@ test("a form in a second tab makes a second record", async ({ page }) => {
   const both = await found(page, "lead", 'last_name.startsWith("Twintab")', "last_name");
   expect(both).toEqual(["Twintab First", "Twintab Second"]);
 });
+
+test("a draft ends with its save, also when the page is left meanwhile", async ({ page }) => {
+  await page.goto("/app/lead/new");
+  await page.locator("input[name=last_name]").fill("Hasty");
+  const release = await hold(page, /\/v1\/lead$/);
+  await button(page, "Save").click();
+  await page.getByRole("link", { name: "Today", exact: true }).click();
+  await heading(page, "Today");
+  release();
+  await heading(page, "Hasty");
+  await page.goto("/app/lead/new");
+  expect(await page.locator("input[name=last_name]").inputValue()).toBe("");
+});

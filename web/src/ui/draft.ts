@@ -1,4 +1,4 @@
-import { useCallback, useEffect, useState } from "react";
+import { useCallback, useEffect, useRef, useState } from "react";
 import type { Field } from "../api/types";
 import type { Typed } from "./entry";
 
@@ -53,13 +53,15 @@ export interface Drafting extends Draft {
 // useDraft keeps a draft under a key such as account/new. What is sealed is never written down.
 export function useDraft(key: string): Drafting {
   const [state, setState] = useState(() => ({ draft: load(key), kept: true, secret: new Set<string>() }));
+  const latest = useRef(state); // a save may end when its page is left, and React then runs no updater
   const turn = useCallback(
-    (change: (draft: Draft) => Draft, secret?: string) =>
-      setState((old) => {
-        const hidden = secret ? new Set(old.secret).add(secret) : old.secret;
-        const draft = change(old.draft);
-        return { draft, kept: keep(key, draft, hidden), secret: hidden };
-      }),
+    (change: (draft: Draft) => Draft, secret?: string) => {
+      const old = latest.current;
+      const hidden = secret ? new Set(old.secret).add(secret) : old.secret;
+      const draft = change(old.draft);
+      latest.current = { draft, kept: keep(key, draft, hidden), secret: hidden };
+      setState(latest.current);
+    },
     [key],
   );
   const type = useCallback<Drafting["type"]>(
@@ -96,11 +98,11 @@ export function useDraft(key: string): Drafting {
   useEffect(() => {
     const follow = (event: StorageEvent) => {
       if (event.key !== place(key)) return;
-      setState((old) => {
-        const draft = load(key);
-        const hidden = Object.entries(old.draft.typed).filter(([name]) => old.secret.has(name));
-        return { ...old, draft: { ...draft, typed: { ...draft.typed, ...Object.fromEntries(hidden) } } };
-      });
+      const old = latest.current;
+      const draft = load(key);
+      const hidden = Object.entries(old.draft.typed).filter(([name]) => old.secret.has(name));
+      latest.current = { ...old, draft: { ...draft, typed: { ...draft.typed, ...Object.fromEntries(hidden) } } };
+      setState(latest.current);
     };
     window.addEventListener("storage", follow); // it tells of other tabs only
     return () => window.removeEventListener("storage", follow);
