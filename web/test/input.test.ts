@@ -3,6 +3,7 @@ import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import { barriers, hold, signIn } from "./browser";
 import { test } from "./clerk";
+import { password } from "./cluster";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const heading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();
@@ -43,4 +44,23 @@ test("a draft ends with its save, also when the page is left meanwhile", async (
   await heading(page, "Hasty");
   await page.goto("/app/lead/new");
   expect(await page.locator("input[name=last_name]").inputValue()).toBe("");
+});
+
+test("who signs in next at a browser is not shown the drafts of who was there", async ({ browser, cluster }) => {
+  await cluster.employ("nils@example.com", "Nils Next");
+  const page = await signIn(browser, cluster.at("sydney"), "ana@example.com");
+  const name = page.locator("input[name=last_name]");
+  const typedBy = async (email: string) => {
+    await page.context().clearCookies();
+    await page.goto("/signin?next=/app/lead/new");
+    await page.locator("[name=email]").fill(email);
+    await page.locator("[name=password]").fill(password);
+    await page.keyboard.press("Enter");
+    return name.inputValue();
+  };
+  await page.goto("/app/lead/new");
+  await name.fill("Confidential");
+  expect(await typedBy("nils@example.com")).toBe("");
+  expect(await typedBy("ana@example.com")).toBe("Confidential");
+  await page.context().close();
 });

@@ -1,5 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
+import { queries } from "./hooks";
 
 // A Power is a part of an administrator's work: to change who may do what, to read who has seen what, to
 // approve emergencies, and to erase persons.
@@ -18,5 +19,8 @@ export const useSession = () =>
     queryFn: ({ signal }) => get<Session>("session", {}, signal),
     staleTime: Number.POSITIVE_INFINITY,
   });
+
+// actor is who is signed in. The shell shows no page before that is known.
+export const actor = (): string => queries.getQueryData<Session>(["session"])?.actor ?? "";
 
 export const useMay = (power: Power): boolean => useSession().data?.may?.includes(power) ?? false;

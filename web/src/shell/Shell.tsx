@@ -40,7 +40,7 @@ export function Shell() {
   const [keys, sheet] = useDisclosure();
   const [asked, setAsked] = useState(0);
   const [help, setHelp] = useState<Screen>();
-  const { data: session } = useSession();
+  const { data: session, isFetched: known } = useSession();
   const schema = useSchema();
   const go = useNavigate();
   const router = useRouter();
@@ -110,7 +110,7 @@ export function Shell() {
           {help && <Help screen={help} onClose={() => setHelp(undefined)} />}
           {keys && <KeySheet onClose={sheet.close} />}
         </Suspense>
-        <Outlet />
+        {known && <Outlet />}
       </AppShell.Main>
       <Arrival actor={session?.actor ?? ""} />
       <Proof />

@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from "react";
 import type { Field } from "../api/types";
+import { actor } from "../api/who";
 import type { Typed } from "./entry";
 
 // A Draft is what somebody has typed into a record and not saved. It stays in the browser, so that a
@@ -11,7 +12,9 @@ export interface Draft {
 }
 
 const none: Draft = { seen: "", typed: {}, before: {} };
-const place = (key: string) => `tradepost.draft/${key}`;
+
+// A session may end unseen, and somebody else sign in at the same browser.
+const place = (key: string) => `tradepost.draft/${actor()}/${key}`;
 
 function load(key: string): Draft {
   try {
