@@ -64,3 +64,16 @@ test("who signs in next at a browser is not shown the drafts of who was there", 
   expect(await typedBy("ana@example.com")).toBe("Confidential");
   await page.context().close();
 });
+
+test("who cannot be signed out is told so, and keeps what was typed", async ({ page }) => {
+  await page.goto("/app/contact/new");
+  await page.locator("input[name=last_name]").fill("Stayer");
+  await page.route(/\/v1\/session$/, (route) =>
+    route.request().method() === "GET" ? route.continue() : route.abort(),
+  );
+  await page.getByRole("button", { name: "account and settings" }).click();
+  await button(page, "Sign out").click();
+  await page.getByText("You are still signed in").waitFor();
+  await page.reload();
+  expect(await page.locator("input[name=last_name]").inputValue()).toBe("Stayer");
+});

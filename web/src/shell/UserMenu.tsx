@@ -13,10 +13,9 @@ import {
   VisuallyHidden,
 } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { ask } from "../api/client";
+import { ask, Problem } from "../api/client";
 import { forgetGuest } from "../api/guest";
-import { queries } from "../api/hooks";
-import { type Session, useSession } from "../api/who";
+import { actor as signedIn, useSession } from "../api/who";
 import { activate, type Language, languages } from "../locales";
 import { forgetDrafts } from "../ui/draft";
 import { Icon } from "./Icon";
@@ -125,9 +124,18 @@ function Row(props: {
 }
 
 export async function signOut() {
+  try {
+    await ask("DELETE", "session");
+  } catch (error) {
+    if (!(error instanceof Problem && error.status === 401)) {
+      const { notifications } = await import("@mantine/notifications");
+      const title = i18n.t("You are still signed in");
+      notifications.show({ color: "red", title, message: (error as Error).message, autoClose: false });
+      return;
+    }
+  }
   forgetDrafts();
-  forget(queries.getQueryData<Session>(["session"])?.actor ?? "");
-  await ask("DELETE", "session");
+  forget(signedIn());
   forgetGuest();
   window.location.assign("/signin");
 }
