@@ -77,3 +77,16 @@ test("who cannot be signed out is told so, and keeps what was typed", async ({ p
   await page.reload();
   expect(await page.locator("input[name=last_name]").inputValue()).toBe("Stayer");
 });
+
+test("an amount without a currency meets that of somebody else", async ({ cluster, page, make }) => {
+  const id = await make("lead", { last_name: "Penniless", territory });
+  await page.goto(`/app/lead/${id}`);
+  await button(page, "Edit").click();
+  await page.locator("input[name=annual_revenue]").fill("12");
+  await cluster.run("sydney", "record", "update", "lead", id, "annual_revenue=30 EUR");
+  await page
+    .getByRole("alert")
+    .filter({ hasText: "has changed this meanwhile" })
+    .getByText("Which currency?")
+    .waitFor();
+});

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Checkbox, MultiSelect, Select, TagsInput, Textarea, TextInput } from "@mantine/core";
 import type { Address, Field, Money } from "../api/types";
-import { isLong, optionsOf, type Typed } from "./entry";
+import { isLong, latest, optionsOf, type Typed } from "./entry";
 import { InputAddress } from "./InputAddress";
 import { InputLink } from "./InputLink";
 import { InputMoney } from "./InputMoney";
@@ -102,6 +102,7 @@ export function Input({ field, typed, onType, error, was, label = field.label, f
     <TextInput
       {...common}
       type={types[field.kind] ?? "text"}
+      max={latest[field.kind]}
       inputMode={field.kind === "decimal" || field.kind === "integer" ? "decimal" : undefined}
       autoComplete="off"
       placeholder={field.series ? i18n.t("given when it is saved") : undefined}

@@ -61,3 +61,10 @@ test("a status offers only where it can go", () => {
   expect(optionsOf(status, "draft").map((o) => o.value)).toEqual(["draft", "open"]);
   expect(optionsOf(status, undefined)).toHaveLength(3);
 });
+
+test("a year of five digits is a fault, and nothing worse", () => {
+  expect(sent(field("instant"), "20261-11-21T09:30")).toBe("20261-11-21T09:30");
+  expect(fault(field("instant"), "20261-11-21T09:30")).not.toBe("");
+  expect(fault(field("date"), "20261-11-21")).not.toBe("");
+  expect(fault(field("date"), "2026-11-21")).toBe("");
+});

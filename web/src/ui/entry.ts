@@ -86,7 +86,7 @@ export function sent(field: Field, typed: Typed): unknown {
       }
       return numberOf(String(typed)) ?? String(typed);
     case "instant":
-      return new Date(String(typed)).toISOString();
+      return new Date(String(typed)).toJSON() ?? typed;
     case "link":
       return (typed as { id: string }).id;
     default:
@@ -111,6 +111,9 @@ export function fault(field: Field, typed: Typed): string {
       }
       return money && !/^[a-z]{3}$/i.test(money.currency) ? i18n.t("Which currency? Write EUR, USD, …") : "";
     }
+    case "date":
+    case "instant":
+      return /^\d{4}-/.test(text) ? "" : i18n.t("Write the year with four digits.");
     case "email":
       return /^[^\s<>,;"@]{1,64}@[^\s<>,;"@.][^\s<>,;"@]*$/.test(text) && !text.endsWith(".")
         ? ""
@@ -137,6 +140,9 @@ function isIBAN(text: string): boolean {
   const digits = (bare.slice(4) + bare.slice(0, 4)).replace(/[A-Z]/g, (c) => String(c.charCodeAt(0) - 55));
   return BigInt(digits) % 97n === 1n;
 }
+
+// latest are the last times that inputs take. Without them browsers let the hour run into the year.
+export const latest: Partial<Record<Field["kind"], string>> = { date: "9999-12-31", instant: "9999-12-31T23:59" };
 
 // isLong tells a field for paragraphs from one for a line.
 export const isLong = (field: Field): boolean => field.kind === "text" && (field.max === undefined || field.max > 500);

@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
 import { usePeople } from "../../api/records";
 import type { Field, Item } from "../../api/types";
-import { sent, type Typed } from "../../ui/entry";
+import { fault, sent, type Typed } from "../../ui/entry";
 import { textOf } from "../../ui/Value";
 import { changeOf, combine } from "./combine";
 import css from "./record.module.css";
@@ -37,7 +37,9 @@ export function Compare({ field, item, before, mine, onTake, onKeep }: Props) {
   const when = new Date(step?.at ?? item.updated_at ?? "").toLocaleTimeString(i18n.locale, { timeStyle: "short" });
   const both = combine(field, before, mine, theirs);
   const own =
-    field.kind === "link" ? ((mine as { title?: string } | null)?.title ?? "") : textOf(field, sent(field, mine));
+    field.kind === "link"
+      ? ((mine as { title?: string } | null)?.title ?? "")
+      : fault(field, mine) || textOf(field, sent(field, mine)); // half an amount or date cannot be written
   const old = textOf(field, before);
   return (
     <Alert

@@ -3,7 +3,7 @@ import { MultiSelect, TagsInput, TextInput } from "@mantine/core";
 import { useEntity, useItem } from "../../api/hooks";
 import { useReport } from "../../api/lists";
 import type { Field } from "../../api/types";
-import { localMinute } from "../entry";
+import { latest, localMinute } from "../entry";
 import { InputLink } from "../InputLink";
 import { choiceOf } from "../labels";
 import { titleOf } from "../title";
@@ -31,6 +31,7 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
         <TextInput
           size="xs"
           type="datetime-local"
+          max={latest.instant}
           aria-label={label}
           value={Number.isNaN(Date.parse(value)) ? "" : localMinute(new Date(value))}
           onChange={(e) => onChange([e.currentTarget.value && new Date(e.currentTarget.value).toISOString()])}
@@ -42,6 +43,7 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
     <TextInput
       size="xs"
       type={field.kind === "date" ? "date" : "text"}
+      max={latest[field.kind]}
       inputMode={field.kind === "integer" || field.kind === "decimal" ? "decimal" : undefined}
       aria-label={label}
       value={value}
