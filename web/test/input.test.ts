@@ -90,3 +90,11 @@ test("an amount without a currency meets that of somebody else", async ({ cluste
     .getByText("Which currency?")
     .waitFor();
 });
+
+test("a choice that is cleared is shown as empty", async ({ page, make }) => {
+  await page.goto(`/app/lead/${await make("lead", { last_name: "Undecided", rating: "hot", territory })}`);
+  await page.getByRole("button", { name: "Edit Rating" }).click();
+  await page.getByRole("option", { name: "Hot" }).click(); // the chosen one again
+  await button(page, "Save").waitFor();
+  expect(await page.locator("input[name=rating]").inputValue()).toBe("");
+});

@@ -77,7 +77,7 @@ function FieldInput({ field, item, editing, focus }: Pick<Props, "field" | "item
   const { draft } = editing;
   const value = item[field.name];
   const before = field.name in draft.typed ? draft.before[field.name] : value;
-  const typed = draft.typed[field.name] ?? typedOf(field, value);
+  const typed = field.name in draft.typed ? (draft.typed[field.name] ?? null) : typedOf(field, value);
   const [rested] = useDebouncedValue(typed, 700); // nobody is told that half an address is none
   const wrong = rested === typed && field.name in draft.typed ? fault(field, typed) : "";
   const onKeyDown = (event: KeyboardEvent) => {

@@ -49,7 +49,7 @@ function NewRecord({ entity }: { entity: Entity }) {
     fields: fieldsOf(entity, s.fields).filter((f) => !f.read_only),
   }));
   const fields = sections.flatMap((s) => s.fields);
-  const typed = Object.fromEntries(fields.map((f) => [f.name, draft.typed[f.name] ?? first(f, given)]));
+  const typed = { ...Object.fromEntries(fields.map((f) => [f.name, first(f, given)])), ...draft.typed };
 
   const save = async () => {
     const wrong = faultsOf(fields, typed);
