@@ -98,3 +98,16 @@ test("a choice that is cleared is shown as empty", async ({ page, make }) => {
   await button(page, "Save").waitFor();
   expect(await page.locator("input[name=rating]").inputValue()).toBe("");
 });
+
+test("a note whose answer was lost is saved again, and is there once", async ({ page, make }) => {
+  const id = await make("lead", { last_name: "Echo", territory });
+  await page.goto(`/app/lead/${id}`);
+  const note = page.getByLabel("What was said?");
+  await note.fill("Wants a call");
+  await page.route(/\/v1\/activity$/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await note.press("Control+Enter");
+  await page.getByText("What you have typed is kept").waitFor();
+  await note.press("Control+Enter");
+  await expect.poll(() => note.inputValue()).toBe("");
+  expect(await found(page, "activity", `lead == "${id}"`, "subject")).toEqual(["Wants a call"]);
+});

@@ -47,6 +47,7 @@ export async function ask<T>(
 ): Promise<T> {
   const bytes = options.body instanceof Blob; // of a file; all else is JSON
   let answer: Response;
+  let text: string;
   try {
     answer = await fetch(address(path, options.params), {
       method,
@@ -62,12 +63,12 @@ export async function ask<T>(
       body: bytes ? (options.body as Blob) : JSON.stringify(options.body),
       signal: options.signal,
     });
+    text = await answer.text();
   } catch (error) {
     if (options.signal?.aborted) throw error;
     throw new Problem(0, "unreachable", "The node does not answer.");
   }
   if (answer.status === 204) return undefined as T;
-  const text = await answer.text();
   if (answer.ok) {
     serves();
     if (method === "GET") gap.read(answer.headers);

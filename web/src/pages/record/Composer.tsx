@@ -2,10 +2,10 @@ import { i18n } from "@lingui/core";
 import { Button, Group, SegmentedControl, Stack, Text, Textarea } from "@mantine/core";
 import { useState } from "react";
 import { queries } from "../../api/hooks";
-import { create } from "../../api/records";
-import type { Entity } from "../../api/types";
+import { createOnce, newID } from "../../api/records";
+import type { Entity, Field } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { sent, typedOf } from "../../ui/entry";
+import { sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
 import { fieldsOf } from "./Fields";
 import { type Faults, faultsBy } from "./faults";
@@ -34,6 +34,9 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
   const kind = String(draft.typed.kind ?? "note");
   const text = String(draft.typed.body ?? "");
   const fields = fieldsOf(activity, asks[kind] ?? []);
+  // The id is that of these very words: saved again they make no second note, and others do not replace them.
+  const type = (field: Field, typed: Typed) =>
+    draft.put({ seen: newID(), typed: { ...draft.typed, [field.name]: typed }, before: {} });
 
   const save = async () => {
     if (text.trim() === "" || saving) return;
@@ -42,7 +45,8 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
     try {
       const more = fields.filter((f) => draft.typed[f.name]).map((f) => [f.name, sent(f, draft.typed[f.name] ?? null)]);
       const at = new Date().toISOString();
-      await create("activity", { kind, at, [of]: id, ...split(text), ...Object.fromEntries(more) });
+      const values = { kind, at, [of]: id, ...split(text), ...Object.fromEntries(more) };
+      await createOnce(activity, draft.seen || newID(), values);
       draft.dropSent(draft.typed);
       await queries.invalidateQueries({ queryKey: ["item", of, id] });
     } catch (error) {
@@ -71,7 +75,7 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
         size="xs"
         w="fit-content"
         value={kind}
-        onChange={(value) => draft.type(kinds, value)}
+        onChange={(value) => type(kinds, value)}
         data={Object.keys(asks).map((value) => ({ value, label: labels[value] ?? value }))}
       />
       <Textarea
@@ -81,7 +85,7 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
         minRows={2}
         maxRows={12}
         value={text}
-        onChange={(e) => draft.type(body, e.currentTarget.value)}
+        onChange={(e) => type(body, e.currentTarget.value)}
         error={Object.values(faults)[0]}
       />
       {fields.length > 0 && (
@@ -91,7 +95,7 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
               key={f.name}
               field={f}
               typed={draft.typed[f.name] ?? typedOf(f, undefined)}
-              onType={(typed) => draft.type(f, typed)}
+              onType={(typed) => type(f, typed)}
             />
           ))}
         </Group>
