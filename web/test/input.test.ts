@@ -111,3 +111,23 @@ test("a note whose answer was lost is saved again, and is there once", async ({ 
   await expect.poll(() => note.inputValue()).toBe("");
   expect(await found(page, "activity", `lead == "${id}"`, "subject")).toEqual(["Wants a call"]);
 });
+
+test("a cell keeps what is typed, and does not overwrite a change unseen", async ({ cluster, page, make }) => {
+  const id = await make("lead", { last_name: "Cellist", company: "Strings", territory });
+  await page.goto("/app/lead?q=Cellist&fields=last_name,company");
+  const company = page.getByRole("textbox", { name: "Company" });
+  const edit = () => page.getByRole("cell", { name: "Strings" }).last().press("Enter");
+  await edit();
+  await company.fill("Not this");
+  await company.press("Escape");
+  await edit();
+  expect(await company.inputValue()).toBe("Strings");
+  await company.fill("Fine Strings");
+  await page.reload();
+  await edit();
+  expect(await company.inputValue()).toBe("Fine Strings");
+  await cluster.run("sydney", "record", "update", "lead", id, "company=Strings Ltd");
+  await button(page, "Put both together").click();
+  await company.press("Enter");
+  await expect.poll(() => found(page, "lead", `id == "${id}"`, "company")).toEqual(["Fine Strings Ltd"]);
+});
