@@ -131,3 +131,16 @@ test("a cell keeps what is typed, and does not overwrite a change unseen", async
   await company.press("Enter");
   await expect.poll(() => found(page, "lead", `id == "${id}"`, "company")).toEqual(["Fine Strings Ltd"]);
 });
+
+test("a change of many that breaks off can be undone", async ({ page, make }) => {
+  await make("lead", { last_name: "Halfway", territory });
+  await page.goto("/app/lead?q=Halfway");
+  await page.getByRole("checkbox", { name: "Halfway" }).check();
+  await button(page, "Delete…").click();
+  await page.route(/\/v1\/mass_update\//, (route) => route.abort(), { times: 1 });
+  await button(page, "Delete 1 record").click();
+  await page.getByRole("dialog").getByText("(unreachable)").waitFor();
+  await button(page, "Undo").click();
+  await page.getByText("All is as it was before.").waitFor();
+  expect(await found(page, "lead", 'last_name == "Halfway"', "last_name")).toEqual(["Halfway"]);
+});

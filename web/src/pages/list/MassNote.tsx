@@ -5,11 +5,11 @@ import { useMutation } from "@tanstack/react-query";
 import { queries } from "../../api/hooks";
 import { type MassResult, undoMany } from "../../api/mass";
 
-// tellOfMass says what became of a change of many records, and lets it be undone.
-export const tellOfMass = (entity: string, result: MassResult) =>
+// tellOfMass says what became of a change of many records, and lets it be undone, also if it broke off.
+export const tellOfMass = (entity: string, result: MassResult, broken = false) =>
   notifications.show({
-    autoClose: result.refused.length > 0 ? false : 20_000,
-    color: result.refused.length > 0 ? "orange" : "green",
+    autoClose: broken || result.refused.length > 0 ? false : 20_000,
+    color: broken || result.refused.length > 0 ? "orange" : "green",
     closeButtonProps: { "aria-label": i18n.t("Close") },
     title: i18n.t("{n, plural, one {# record changed} other {# records changed}}", { n: result.changed }),
     message: <MassNote entity={entity} result={result} />,

@@ -10,7 +10,18 @@ import { tellOfMass } from "./MassNote";
 export function useMass(mass: Mass, onDone: () => void) {
   const [far, setFar] = useState<MassResult>();
   const run = useMutation({
-    mutationFn: ({ name, fields }: { name: string; fields?: Fields }) => changeMany(mass, name, fields, setFar),
+    mutationFn: async ({ name, fields }: { name: string; fields?: Fields }) => {
+      let reached: MassResult | undefined;
+      try {
+        return await changeMany(mass, name, fields, (result) => {
+          reached = result;
+          setFar(result);
+        });
+      } catch (error) {
+        if (reached?.changed) tellOfMass(mass.entity, reached, true);
+        throw error;
+      }
+    },
     onSuccess: (result) => {
       tellOfMass(mass.entity, result);
       onDone();
