@@ -144,3 +144,12 @@ test("a change of many that breaks off can be undone", async ({ page, make }) =>
   await page.getByText("All is as it was before.").waitFor();
   expect(await found(page, "lead", 'last_name == "Halfway"', "last_name")).toEqual(["Halfway"]);
 });
+
+test("a file has the records that are chosen, and no others", async ({ page, make }) => {
+  for (const last_name of ["Picky Wanted", "Picky Other"]) await make("lead", { last_name, territory });
+  await page.goto("/app/lead?q=Picky&fields=last_name");
+  await page.getByRole("checkbox", { name: "Picky Wanted" }).check();
+  await button(page, "Export").click();
+  const [file] = await Promise.all([page.waitForEvent("download"), page.getByText("Text (CSV)").click()]);
+  expect((await readFile(await file.path(), "utf8")).match(/Picky \w+/g)).toEqual(["Picky Wanted"]);
+});

@@ -108,6 +108,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
         <ExportMenu
           asked={{ entity: entity.name, filter, sort: look.sort, fields: fields.map((f) => f.name).join(",") }}
           name={pluralOf(entity)}
+          chosen={selection.everything ? [] : [...selection.chosen.keys()]}
         />
         <Button size="xs" variant="default" onClick={bin.open}>
           {i18n.t("Recycle bin")}
