@@ -153,3 +153,17 @@ test("a file has the records that are chosen, and no others", async ({ page, mak
   const [file] = await Promise.all([page.waitForEvent("download"), page.getByText("Text (CSV)").click()]);
   expect((await readFile(await file.path(), "utf8")).match(/Picky \w+/g)).toEqual(["Picky Wanted"]);
 });
+
+test("a view keeps the words that were looked for, and its sums", async ({ page }) => {
+  await page.goto("/app/lead?q=Kookaburra&sums=do_not_call");
+  await button(page, "Views").click();
+  await page.getByRole("menuitem", { name: "Save this view…" }).click();
+  await page.getByRole("dialog").getByRole("textbox").fill("Birds");
+  await button(page, "Save").click();
+  await button(page, "Birds").waitFor();
+  await page.goto("/app/lead");
+  await button(page, "Views").click();
+  await page.getByRole("menuitem", { name: "Birds" }).click();
+  await page.waitForURL(/view=/);
+  expect(page.url()).toMatch(/filter=.*Kookaburra.*sums=do_not_call/);
+});

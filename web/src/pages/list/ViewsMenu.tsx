@@ -1,10 +1,11 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Checkbox, Group, Menu, Modal, Stack, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Menu, Modal, Stack, Text, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { type FormEvent, useState } from "react";
 import type { Entity } from "../../api/types";
 import { useRemoveView, useSaveView, useViews, type View } from "../../api/views";
 import type { Change, Look } from "./look";
+import { lookOf, viewOf } from "./views";
 
 interface Props {
   entity: Entity;
@@ -13,16 +14,6 @@ interface Props {
   onChange: Change;
 }
 
-const lookOf = (view?: View) => ({
-  view: view?.id ?? "",
-  filter: view?.filter ?? "",
-  fields: view?.fields ?? "",
-  sort: view?.sort ?? "",
-  board: view?.group ?? "",
-  q: "",
-  sums: "",
-});
-
 // ViewsMenu opens saved views, and saves what is shown as one.
 export function ViewsMenu({ entity, look, fields, onChange }: Props) {
   const views = useViews().data?.filter((v) => v.entity === entity.name) ?? [];
@@ -30,7 +21,7 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
   const remove = useRemoveView();
   const present = views.find((v) => v.id === look.view);
   const item = (view: View) => (
-    <Menu.Item key={view.id} fw={view === present ? 700 : undefined} onClick={() => onChange(lookOf(view))}>
+    <Menu.Item key={view.id} fw={view === present ? 700 : undefined} onClick={() => onChange(lookOf(entity, view))}>
       {view.name}
     </Menu.Item>
   );
@@ -45,7 +36,7 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
           </Button>
         </Menu.Target>
         <Menu.Dropdown>
-          <Menu.Item onClick={() => onChange(lookOf())}>{i18n.t("All records")}</Menu.Item>
+          <Menu.Item onClick={() => onChange(lookOf(entity))}>{i18n.t("All records")}</Menu.Item>
           {own.length > 0 && <Menu.Label>{i18n.t("Yours")}</Menu.Label>}
           {own.map(item)}
           {shared.length > 0 && <Menu.Label>{i18n.t("Everybody’s")}</Menu.Label>}
@@ -62,9 +53,14 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
           )}
         </Menu.Dropdown>
       </Menu>
+      {remove.error && (
+        <Text size="sm" c="red" role="alert">
+          {remove.error.message}
+        </Text>
+      )}
       <Modal lockScroll={false} opened={saving} onClose={save.close} title={i18n.t("Save this view")}>
         <SaveView
-          entity={entity.name}
+          entity={entity}
           look={{ ...look, fields }}
           old={present}
           onSaved={(id) => {
@@ -78,7 +74,7 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
 }
 
 interface SaveProps {
-  entity: string;
+  entity: Entity;
   look: Look;
   old?: View;
   onSaved: (id: string) => void;
@@ -88,11 +84,11 @@ function SaveView({ entity, look, old, onSaved }: SaveProps) {
   const [name, setName] = useState(old?.name ?? "");
   const [shared, setShared] = useState(old?.shared ?? false);
   const save = useSaveView();
+  const view = viewOf(entity, look);
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    const { filter, fields, sort, board: group } = look;
     save.mutate(
-      { name: name.trim(), entity, filter, fields, sort, group, shared },
+      { name: name.trim(), entity: entity.name, ...view, shared },
       { onSuccess: (saved) => onSaved(saved.record.id) },
     );
   };
@@ -112,6 +108,7 @@ function SaveView({ entity, look, old, onSaved }: SaveProps) {
           checked={shared}
           onChange={(e) => setShared(e.currentTarget.checked)}
         />
+        {view.group !== (look.board || look.sums) && <Text size="sm">{i18n.t("This view will open as a table.")}</Text>}
         {save.error && <Alert color="red">{save.error.message}</Alert>}
         <Group justify="flex-end">
           <Button type="submit" loading={save.isPending}>
