@@ -167,3 +167,24 @@ test("a view keeps the words that were looked for, and its sums", async ({ page 
   await page.waitForURL(/view=/);
   expect(page.url()).toMatch(/filter=.*Kookaburra.*sums=do_not_call/);
 });
+
+test("a card that is moved into a long column stays in sight, with the focus", async ({ page, make }) => {
+  const lead = (last_name: string, rating: string) => ({ last_name, rating, company: "Lanes", territory });
+  const ops = Array.from({ length: 20 }, (_, i) => ({ op: "create", entity: "lead", fields: lead(`A${i}`, "hot") }));
+  const id = await make("lead", lead("Zebra", "cold"));
+  await page.goto("/app/lead?q=Lanes&board=rating&sort=last_name");
+  const headers = { "Content-Type": "application/json" };
+  const asked = { method: "POST", headers, body: JSON.stringify({ ops }) };
+  await page.evaluate((asked) => fetch("/api/v1/mutations", asked).then((answer) => answer.text()), asked);
+  const column = (name: string) => page.getByRole("region", { name, exact: true });
+  await column("Hot").getByRole("heading", { name: "Hot 20" }).waitFor();
+  await page.getByRole("button", { name: /^Move Zebra/ }).press("Enter");
+  await page.getByRole("menuitem", { name: "Hot" }).press("Enter");
+  await column("Hot").getByRole("heading", { name: "Hot 21" }).waitFor();
+  await column("Hot")
+    .getByRole("button", { name: /^Move Zebra/ })
+    .and(page.locator(":focus"))
+    .waitFor();
+  await column("Hot").getByRole("listitem").filter({ hasText: "Zebra" }).dragTo(column("Warm"));
+  await expect.poll(() => found(page, "lead", `id == "${id}"`, "rating")).toEqual(["warm"]);
+});

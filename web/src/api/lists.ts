@@ -1,5 +1,6 @@
 import { keepPreviousData, queryOptions, useInfiniteQuery, useQueries, useQuery } from "@tanstack/react-query";
 import { useCallback, useMemo, useState } from "react";
+import { all } from "../ui/filter/text";
 import { get, page } from "./client";
 import type { Item, Money, Page } from "./types";
 
@@ -19,6 +20,14 @@ export const useEach = ({ entity, ...asked }: Asked, each: string) =>
     queryKey: ["list", entity, asked, each],
     queryFn: ({ signal }) => page(entity, { ...asked, expand: "*", each, limit: 20 }, signal),
     placeholderData: keepPreviousData,
+  });
+
+// oneOf reads one record of a list, wherever in it it stands; none if it is not in it.
+export const oneOf = ({ entity, ...asked }: Asked, id: string) =>
+  queryOptions({
+    queryKey: ["list", entity, asked, "one", id],
+    queryFn: ({ signal }) =>
+      page(entity, { ...asked, filter: all(asked.filter, `id == "${id}"`), expand: "*" }, signal),
   });
 
 // useRecords reads a list page by page, linked records with their titles.
@@ -67,11 +76,11 @@ export function useRows(asked: Asked) {
     combine: pagesOf,
   });
   const items = useMemo(() => {
-    const all = new Map(first.data?.items.entries());
+    const placed = new Map(first.data?.items.entries());
     for (const [i, read] of later.entries()) {
-      for (const [k, item] of (read?.items ?? []).entries()) all.set((next + i) * firstPage + k, item);
+      for (const [k, item] of (read?.items ?? []).entries()) placed.set((next + i) * firstPage + k, item);
     }
-    return all;
+    return placed;
   }, [first.data, later, next]);
   const show = useCallback(
     (a: number, b: number) => {

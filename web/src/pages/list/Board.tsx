@@ -1,9 +1,9 @@
 import { i18n } from "@lingui/core";
 import { notifications } from "@mantine/notifications";
-import { useMutation } from "@tanstack/react-query";
-import { useCallback } from "react";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useCallback, useEffect } from "react";
 import { queries } from "../../api/hooks";
-import { useEach, useReport } from "../../api/lists";
+import { oneOf, useEach, useReport } from "../../api/lists";
 import { change, tokenOf } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
 import { BoardColumn } from "./BoardColumn";
@@ -25,11 +25,13 @@ export function Board({ entity, by, fields, items, asked }: Props) {
   const report = useReport({ entity: entity.name, filter: asked.filter, group: by.name, measure });
   const sums = sumsOf(report.data);
   const each = useEach(asked, by.name);
-  const first = each.data?.items ?? items;
   const move = useMutation({
     mutationFn: ({ item, to }: { item: Item; to: string }) =>
       change(entity.name, item.id, tokenOf(item), { [by.name]: to || null }),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ["list", entity.name] }),
+    onSuccess: async (_, { item }) => {
+      await queries.invalidateQueries({ queryKey: ["list", entity.name] });
+      await queries.prefetchQuery(oneOf(asked, item.id));
+    },
     onError: (error) =>
       notifications.show({
         color: "red",
@@ -41,6 +43,15 @@ export function Board({ entity, by, fields, items, asked }: Props) {
   const { mutate } = move;
   const onMove = useCallback((item: Item, to: string) => mutate({ item, to }), [mutate]);
   const moving = move.isPending ? move.variables : undefined;
+  // The card that was moved last stands on top: in its order it may be far below those that a column shows.
+  const moved = move.variables?.item.id ?? "";
+  const last = useQuery({ ...oneOf(asked, moved), enabled: move.isSuccess });
+  const top = moving ? [moving.item] : move.isSuccess ? (last.data?.items ?? []) : [];
+  const first = [...top, ...(each.data?.items ?? items).filter((it) => it.id !== top[0]?.id)];
+  useEffect(() => {
+    if (move.status === "idle" || document.activeElement !== document.body) return;
+    document.querySelector<HTMLElement>(`[data-card="${moved}"] button`)?.focus();
+  }, [move.status, moved]);
   const place = (item: Item) => (moving?.item.id === item.id ? moving.to : valueIn(item, by));
   return (
     <section className={classes.board} aria-label={i18n.t("Board by {field}", { field: by.label })}>

@@ -31,7 +31,7 @@ export const BoardCard = memo(({ entity, by, fields, item, onMove }: Props) => {
     .map((f) => ({ name: f.name, text: textOf(f, item[f.name]) }));
   const here = valueIn(item, by);
   return (
-    <li ref={card} className={classes.boardCard}>
+    <li ref={card} className={classes.boardCard} data-card={item.id}>
       <Group wrap="nowrap" justify="space-between" align="flex-start" gap={4}>
         <TitleLink entity={entity} item={item} />
         <Moves {...{ by, here }} title={titleOf(entity, item)} onMove={(to) => onMove(item, to)} />
