@@ -188,3 +188,15 @@ test("a card that is moved into a long column stays in sight, with the focus", a
   await column("Hot").getByRole("listitem").filter({ hasText: "Zebra" }).dragTo(column("Warm"));
   await expect.poll(() => found(page, "lead", `id == "${id}"`, "rating")).toEqual(["warm"]);
 });
+
+test("a record that leaves the branch leaves the screen", async ({ cluster, page, make }) => {
+  const id = await make("lead", { last_name: "Emigrant", territory });
+  await page.goto(`/app/lead/${id}`);
+  await heading(page, "Emigrant");
+  await page.route(new RegExp(`/v1/lead/${id}\\?`), (route) =>
+    route.fulfill({ status: 404, json: { code: "not_found", detail: "this node holds no such record" } }),
+  );
+  await cluster.run("sydney", "record", "update", "lead", id, "title=Gone");
+  await page.getByText("(not_found)").waitFor();
+  expect(await page.getByRole("heading", { name: "Emigrant" }).count()).toBe(0);
+});

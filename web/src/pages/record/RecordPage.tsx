@@ -41,7 +41,8 @@ export function RecordPage() {
     return <Alert color="red">{i18n.t("There is nothing called {name} here.", { name })}</Alert>;
   if (item.error instanceof Problem && item.error.code === "deleted" && entity)
     return <Deleted key={id} entity={entity} id={id} />;
-  if (item.error && !item.data)
+  const withdrawn = item.error instanceof Problem && [403, 404, 410].includes(item.error.status);
+  if (item.error && (withdrawn || !item.data))
     return (
       <Alert color="red" title={i18n.t("This cannot be shown")}>
         {item.error.message}
