@@ -27,6 +27,7 @@ test("an edit is saved everywhere, and taken back", async ({ cluster, open }) =>
   expect(await page.getByLabel("Legal name").inputValue()).toBe("Harbour Bakery Ltd");
   await page.getByLabel("Legal name").press("Control+Enter");
   await page.getByText("Saved everywhere").waitFor();
+  await page.locator("dt", { hasText: "Legal name" }).getByRole("img", { name: "Saved everywhere" }).waitFor();
   await becomes("Harbour Bakery Ltd");
 
   await page.getByRole("button", { name: "Undo" }).click();

@@ -1,9 +1,9 @@
-import { i18n } from "@lingui/core";
 import { Popover } from "@mantine/core";
 import { type KeyboardEvent, Suspense, useRef, useState } from "react";
 import { waiting } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { lazy } from "../../ui/lazy";
+import { Saved } from "../../ui/Saved";
 import { Cell } from "./Cell";
 import { changeable, isNumber } from "./columns";
 import classes from "./list.module.css";
@@ -39,15 +39,7 @@ export function ValueCell({ entity, field, item }: Props) {
       onDoubleClick={() => setEditing(editable)}
       onKeyDown={press}
     >
-      {waiting(item)?.has(field.id) && (
-        <span
-          role="img"
-          aria-label={i18n.t("Saved here, not yet everywhere")}
-          title={i18n.t("Saved here, not yet everywhere")}
-        >
-          ◔{" "}
-        </span>
-      )}
+      {waiting(item)?.has(field.id) && <Saved />}
       {editing ? (
         <Popover
           opened

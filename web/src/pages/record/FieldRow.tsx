@@ -2,10 +2,11 @@ import { i18n } from "@lingui/core";
 import { Text, UnstyledButton } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import type { KeyboardEvent } from "react";
-import { type Note, tokenOf } from "../../api/records";
+import { type Note, tokenOf, waiting } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { fault, isLong, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
+import { Saved } from "../../ui/Saved";
 import { textOf, Value } from "../../ui/Value";
 import { Compare } from "./Compare";
 import { type Editing, editButton, isOvertaken, mayEdit } from "./editing";
@@ -18,13 +19,14 @@ interface Props {
   item: Item;
   editing: Editing;
   notes: Note[];
+  written: boolean; // by the last edit made here
   waits: boolean; // for the masters
   first: boolean; // of those that are edited together
 }
 
 const opens = new Set<Field["kind"]>(["email", "phone", "url", "link"]);
 
-export function FieldRow({ field, item, editing, notes, waits, first }: Props) {
+export function FieldRow({ field, item, editing, notes, written, waits, first }: Props) {
   const value = item[field.name];
   const wide = isLong(field) ? css.wide : undefined;
   if (editing.open(field)) {
@@ -46,6 +48,7 @@ export function FieldRow({ field, item, editing, notes, waits, first }: Props) {
     <div className={wide}>
       <Text component="dt" size="sm" c="dimmed">
         {field.label}
+        {written && notes.length === 0 && <Saved everywhere={!waiting(item)?.has(field.id)} />}
         {waits && <Text span size="xs">{` · ${i18n.t("waits to be sent")}`}</Text>}
       </Text>
       <dd className={css.value}>

@@ -23,8 +23,9 @@ export const fieldsOf = (entity: Entity, names: string[]): Field[] =>
 export function Fields({ entity, item, editing, notes }: Props) {
   const [full, more] = useDisclosure();
   const now = waiting(item);
-  const [before] = useDebouncedValue(now, 2_000);
-  const late = now && before; // what is on its way for a moment is not worth a mark
+  const [before] = useDebouncedValue(now !== undefined, 2_000);
+  const late = before ? now : undefined; // what is on its way for a moment is not worth a word
+  const refused = notes.some((n) => !n.field && n.node === editing.done?.node && n.seq === editing.done?.seq);
   const sections = entity.shown.page.map((s) => ({ ...s, fields: fieldsOf(entity, s.fields) }));
   const first = sections.flatMap((s) => s.fields).find(mayEdit);
   const shows = (f: Field) =>
@@ -48,6 +49,7 @@ export function Fields({ entity, item, editing, notes }: Props) {
                     editing={editing}
                     notes={notes.filter((n) => n.field === field.name)}
                     first={field === first}
+                    written={editing.wrote(field) && !refused}
                     waits={late?.has(field.id) ?? false}
                   />
                 ))}

@@ -19,6 +19,7 @@ export interface Editing {
   faults: Faults;
   forgive: (field: Field) => void; // what was wrong with it
   done?: Written; // the last edit made here
+  wrote: (field: Field) => boolean; // in that edit
   bringBack?: () => void; // what was discarded last
   takeBack: () => Promise<void>;
   refusal: string; // why the last edit was not taken back
@@ -39,6 +40,7 @@ export function useEditing(entity: Entity, item: Item): Editing {
   const [faults, setFaults] = useState<Faults>({});
   const [dropped, setDropped] = useState<Draft>();
   const [done, setDone] = useState(() => queries.getQueryData<Written>(madeHere(item.id)));
+  const [wrote, setWrote] = useState<string[]>([]);
   const [refusal, setRefusal] = useState("");
   const latest = useRef(draft);
   latest.current = draft;
@@ -66,6 +68,7 @@ export function useEditing(entity: Entity, item: Item): Editing {
         const saved = written.record ? named(entity, written.record, item, draft.typed) : item;
         if (written.record) queries.setQueryData(["item", entity.name, item.id], saved);
         setDone(written);
+        setWrote(changed.map((f) => f.name));
         setRefusal("");
         const rest = typedSince(draft, latest.current, saved);
         if (rest) return draft.put(rest);
@@ -118,6 +121,7 @@ export function useEditing(entity: Entity, item: Item): Editing {
     faults,
     forgive: (field) => setFaults(({ [field.name]: _, ...others }) => others),
     done,
+    wrote: (field) => done !== undefined && wrote.includes(field.name),
     takeBack,
     refusal,
   };
