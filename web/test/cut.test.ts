@@ -48,6 +48,7 @@ test("a branch that is cut off is shown as that, with the edits that wait there"
     await cluster.run(away, "record", "create", "account", "name=Made alone");
     await here.getByText("cut off from head office").waitFor({ timeout: 30_000 });
     await page.getByRole("status").getByText("1 edit waits").waitFor();
+    await page.getByRole("button", { name: /cut off, 1 edit waits, data: .*, oldest edit: / }).waitFor();
     await page
       .getByRole("row", { name: /Amsterdam/ })
       .getByText("before the line was cut")

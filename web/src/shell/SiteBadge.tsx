@@ -8,16 +8,22 @@ import { standing } from "./standing";
 
 // SiteBadge says always how this node stands to head office, and when it is opened, what that means.
 export function SiteBadge() {
-  const { data: s } = useStatus();
+  const { data: s, isError: away } = useStatus();
   if (!s) return null;
-  const { together, waiting, sentences } = standing(s);
-  const line = together ? i18n.t("connected") : i18n.t("cut off");
+  const { together, waiting, line, sentences } = standing(s, away);
+  const behind = !together || (s.lag_seconds ?? 0) >= 60;
+  const ages = [
+    behind && s.as_of && i18n.t("data: {when}", { when: ago(s.as_of) }),
+    behind && s.outbox?.oldest && i18n.t("oldest edit: {when}", { when: ago(s.outbox.oldest) }),
+  ].filter(Boolean);
   const edits = i18n.t("{waiting, plural, one {# edit waits} other {# edits wait}}", { waiting });
   return (
     <Popover width={340} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
         <UnstyledButton className={classes.badge} data-cut={!together || undefined}>
-          <VisuallyHidden>{[placeOf(s), line, waiting > 0 ? edits : ""].filter(Boolean).join(", ")}</VisuallyHidden>
+          <VisuallyHidden>
+            {[placeOf(s), line, waiting > 0 ? edits : "", ...ages].filter(Boolean).join(", ")}
+          </VisuallyHidden>
           <span className={classes.dot} data-cut={!together || undefined} />
           <Text span size="sm" fw={500} visibleFrom="xs" aria-hidden="true">
             {placeOf(s)}
@@ -31,6 +37,11 @@ export function SiteBadge() {
             <Text span size="sm" className={classes.waiting} aria-hidden="true">
               <span className={classes.wide}>{edits}</span>
               <span className={classes.narrow}>{waiting}</span>
+            </Text>
+          )}
+          {ages.length > 0 && (
+            <Text span size="xs" lh={1.2} visibleFrom="md" style={{ whiteSpace: "pre" }} aria-hidden="true">
+              {ages.join("\n")}
             </Text>
           )}
         </UnstyledButton>

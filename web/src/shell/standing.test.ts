@@ -34,3 +34,7 @@ test("a branch whose lease is over says that it takes no edits", () => {
   const over = standing({ ...branch, connected: false, lease: { state: "over", left_seconds: -5 } });
   expect(over.sentences.at(-1)).toContain("takes no edits");
 });
+
+test("a node that is away is not called connected", () => {
+  expect(standing(branch, true)).toMatchObject({ together: false, line: "no answer" });
+});

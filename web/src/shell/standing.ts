@@ -5,16 +5,25 @@ import { ago } from "../ui/ago";
 interface Standing {
   together: boolean; // head office hears this node
   waiting: number; // edits that it has not got
+  line: string; // in a word
   sentences: string[]; // what that means for who works here
 }
 
-// standing tells how a node stands to head office in the words of who works with it.
-export function standing(s: Status): Standing {
+// standing tells how a node stands to head office in the words of who works with it. Of a node that
+// is away the status is the last that it gave.
+export function standing(s: Status, away = false): Standing {
   const waiting = s.outbox?.entries ?? 0;
+  if (away) {
+    const sentence = i18n.t(
+      "The node does not answer. Keep this page open: it goes on by itself when the node is back.",
+    );
+    return { together: false, waiting, line: i18n.t("no answer"), sentences: [sentence] };
+  }
   if (s.role === "master") {
     return {
       together: true,
       waiting,
+      line: i18n.t("connected"),
       sentences: [i18n.t("This is head office: what you save here is saved everywhere.")],
     };
   }
@@ -50,5 +59,5 @@ export function standing(s: Status): Standing {
       }),
     );
   }
-  return { together, waiting, sentences };
+  return { together, waiting, line: together ? i18n.t("connected") : i18n.t("cut off"), sentences };
 }
