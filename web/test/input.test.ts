@@ -200,3 +200,26 @@ test("a record that leaves the branch leaves the screen", async ({ cluster, page
   await page.getByText("(not_found)").waitFor();
   expect(await page.getByRole("heading", { name: "Emigrant" }).count()).toBe(0);
 });
+
+test("an edit in the attention list names what it links to, and has the fields of its lines", async ({
+  page,
+  make,
+}) => {
+  const account = await make("account", { name: "Linked Lamps", territory });
+  const ops = [
+    { op: "create", entity: "order", record: crypto.randomUUID(), fields: { account } },
+    { op: "create", entity: "order_line", record: crypto.randomUUID(), fields: { quantity: "17" } },
+  ];
+  const refused = {
+    id: "1",
+    kind: "rejected",
+    created_at: "2026-01-01T00:00:00Z",
+    message: "No.",
+    entity: "order",
+    ops,
+  };
+  await page.route(/\/v1\/attention\?/, (route) => route.fulfill({ json: { items: [refused] } }));
+  await page.goto("/app/attention");
+  await page.getByText("Account: Linked Lamps").waitFor();
+  await page.getByText("Quantity: 17").waitFor();
+});

@@ -2,13 +2,13 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
-import { type Attention, type Side, type Take, useResolve } from "../../api/attention";
+import { type Attention, type Op, type Side, type Take, useResolve } from "../../api/attention";
 import { useEntity } from "../../api/hooks";
 import { usePeople, useSites } from "../../api/records";
 import type { Entity, Field } from "../../api/types";
 import { fault, sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { Value } from "../../ui/Value";
+import { useText } from "../../ui/useText";
 import { actionOf, blamed, kindOf, sentence } from "./words";
 
 // EditCard shows one item of the attention list with what can be done about it, for those alike too.
@@ -52,9 +52,7 @@ export function EditCard({ item, alike }: { item: Attention; alike: Attention[] 
             />
           </SimpleGrid>
         )}
-        {entity &&
-          item.kind !== "duplicate" &&
-          item.ops?.map((op) => <Entered key={op.record + op.op} fields={op.fields ?? {}} entity={entity} />)}
+        {item.kind !== "duplicate" && item.ops?.map((op) => <Entered key={op.record + op.op} op={op} />)}
         {wrong && takes.includes("apply") && (
           <Input field={wrong} typed={value} onType={setTyped} error={typed === undefined ? "" : fault(wrong, typed)} />
         )}
@@ -120,8 +118,10 @@ function SideOf(p: { title: string; side?: Side; entity: Entity; field?: string 
   );
 }
 
-function Entered({ fields, entity }: { fields: Record<string, unknown>; entity: Entity }) {
-  const known = entity.fields.filter((f: Field) => f.name in fields);
+const Value = ({ field, value }: { field: Field; value: unknown }) => useText(field, value);
+
+function Entered({ op: { entity, fields = {} } }: { op: Op }) {
+  const known = useEntity(entity)?.fields.filter((f) => f.name in fields) ?? [];
   if (known.length === 0) return null;
   return (
     <Paper withBorder p="xs">

@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { queries } from "../../api/hooks";
 import { type Note, settle, usePeople } from "../../api/records";
 import type { Field } from "../../api/types";
-import { textOf } from "../../ui/Value";
+import { useText } from "../../ui/useText";
 import css from "./record.module.css";
 
 // OtherValue shows what another edit wanted a field to be, which lost or waits for review.
@@ -15,7 +15,7 @@ export function OtherValue({ note, field }: { note: Note; field: Field }) {
     onSuccess: () => queries.invalidateQueries({ queryKey: ["list", "attention"] }),
   });
   const what = {
-    value: textOf(field, note.lost?.value) || i18n.t("empty"),
+    value: useText(field, note.lost?.value) || i18n.t("empty"),
     who: name(note.lost?.actor ?? note.actor),
     when: new Date(note.lost?.at ?? note.created_at).toLocaleString(i18n.locale, {
       dateStyle: "medium",
