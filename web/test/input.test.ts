@@ -223,3 +223,26 @@ test("an edit in the attention list names what it links to, and has the fields o
   await page.getByText("Account: Linked Lamps").waitFor();
   await page.getByText("Quantity: 17").waitFor();
 });
+
+test("the attention list warns of a case before it is late, and a late task is done there", async ({ page, make }) => {
+  const task = await make("activity", {
+    kind: "task",
+    subject: "Water the fern",
+    due_date: "2020-02-02",
+    at: "2020-02-01T00:00:00Z",
+  });
+  const soon = (title: string, minutes: number) => {
+    const by = new Date(Date.now() + minutes * 60_000).toISOString();
+    return { what: "answer", by, late: false, entity: "case", id: crypto.randomUUID(), title };
+  };
+  const late = { what: "task", by: "2020-02-02", late: true, entity: "activity", id: task, title: "Water the fern" };
+  const items = [late, soon("Pressing", 30), soon("Tomorrow", 1440)];
+  await page.route(/\/v1\/agenda$/, (route) => route.fulfill({ json: { items } }));
+  await page.goto("/app/attention");
+  const warned = page.getByRole("region", { name: "Late within an hour" }).getByRole("article");
+  await warned.first().waitFor();
+  expect(await warned.allInnerTexts()).toEqual([expect.stringMatching(/Pressing.*an answer was promised/s)]);
+  expect(await barriers(page)).toEqual([]);
+  await page.getByRole("article", { name: "Water the fern" }).getByRole("button", { name: "Done" }).click();
+  await expect.poll(() => found(page, "activity", `id == "${task}"`, "done")).toEqual([true]);
+});

@@ -38,7 +38,7 @@ export interface Attention {
 }
 
 export interface Work {
-  what: string;
+  what: "task" | "reminder" | "answer" | "solve";
   by: string;
   late: boolean;
   entity: string;
@@ -54,12 +54,24 @@ export const useAttention = () =>
     queryFn: ({ signal }) => get<{ items: Attention[]; next?: string }>("attention", { limit: 100 }, signal),
   });
 
-// useLate gives the cases and tasks whose time is over.
-export const useLate = () =>
+const warning = 3_600_000; // milliseconds before a case is late
+
+// useDue gives the cases and tasks whose time is over, and the cases whose time soon is.
+export const useDue = () =>
   useQuery({
     queryKey: ["list", "case", "late"],
-    queryFn: async ({ signal }) => (await get<{ items: Work[] }>("agenda", {}, signal)).items.filter((w) => w.late),
+    queryFn: async ({ signal }) => {
+      const { items } = await get<{ items: Work[] }>("agenda", {}, signal);
+      return items.filter((w) => w.late || (w.entity === "case" && Date.parse(w.by) - Date.now() < warning));
+    },
+    meta: { shows: ["activity"] },
     refetchInterval: 60_000, // time passes without a change
+  });
+
+export const useFinish = () =>
+  useMutation({
+    mutationFn: (activity: string) => ask("PATCH", `activity/${activity}`, { body: { done: true } }),
+    onSuccess: () => queries.invalidateQueries({ queryKey: ["list", "case", "late"] }),
   });
 
 export const useWaitingOrders = () =>

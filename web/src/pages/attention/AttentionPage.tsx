@@ -1,9 +1,9 @@
 import { i18n } from "@lingui/core";
-import { Alert, Anchor, Card, Stack, Text, Title } from "@mantine/core";
+import { Alert, Stack, Text, Title } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
-import { Link } from "@tanstack/react-router";
 import { type ReactNode, useRef } from "react";
-import { useAttention, useEmergencies, useLate, useWaitingOrders, type Work } from "../../api/attention";
+import { useAttention, useDue, useEmergencies, useWaitingOrders } from "../../api/attention";
+import { DueCard } from "./DueCard";
 import { EditCard } from "./EditCard";
 import { EmergencyCard } from "./EmergencyCard";
 import { OrderCard } from "./OrderCard";
@@ -12,7 +12,7 @@ import { isAlike } from "./words";
 // AttentionPage is what waits for a person. J and K go from one item to the next, Enter to its buttons.
 export function AttentionPage() {
   const edits = useAttention();
-  const late = useLate();
+  const due = useDue();
   const orders = useWaitingOrders();
   const emergencies = useEmergencies();
   const list = useRef<HTMLDivElement>(null);
@@ -30,13 +30,15 @@ export function AttentionPage() {
     ["k", () => go(-1)],
     ["Enter", enter, { preventDefault: false }],
   ]);
-  const error = edits.error ?? late.error ?? orders.error ?? emergencies.error;
+  const error = edits.error ?? due.error ?? orders.error ?? emergencies.error;
   const found =
     (edits.data?.items.length ?? 0) +
     (emergencies.data?.length ?? 0) +
-    (late.data?.length ?? 0) +
+    (due.data?.length ?? 0) +
     (orders.data?.length ?? 0);
-  const loaded = edits.data && late.data && orders.data && emergencies.data;
+  const loaded = edits.data && due.data && orders.data && emergencies.data;
+  const cards = (late: boolean) =>
+    due.data?.filter((work) => work.late === late).map((work) => <DueCard key={work.what + work.id} work={work} />);
   return (
     <Stack maw={800} ref={list}>
       <Title order={1}>{i18n.t("Needs attention")}</Title>
@@ -50,11 +52,6 @@ export function AttentionPage() {
           <EmergencyCard key={emergency.id} emergency={emergency} />
         ))}
       </Part>
-      <Part title={i18n.t("Late")}>
-        {late.data?.map((work) => (
-          <LateCard key={work.id} work={work} />
-        ))}
-      </Part>
       <Part title={i18n.t("Orders to approve")}>
         {orders.data?.map((order) => (
           <OrderCard key={order.id} order={order} />
@@ -66,6 +63,8 @@ export function AttentionPage() {
         ))}
       </Part>
       {edits.data?.next && <Text>{i18n.t("There are more; they come when these are done.")}</Text>}
+      <Part title={i18n.t("Late within an hour")}>{cards(false)}</Part>
+      <Part title={i18n.t("Late")}>{cards(true)}</Part>
     </Stack>
   );
 }
@@ -79,21 +78,5 @@ function Part({ title, children }: { title: string; children?: ReactNode[] }) {
       </Title>
       {children}
     </Stack>
-  );
-}
-
-function LateCard({ work }: { work: Work }) {
-  const time = work.what === "task" ? undefined : "short"; // a task has a day
-  const by = new Date(work.by).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: time });
-  return (
-    <Card component="article" withBorder data-item={work.id} tabIndex={-1} aria-label={work.title}>
-      <Anchor component={Link} to={`/${work.entity}/${work.id}`} underline="always">
-        {work.title}
-      </Anchor>
-      <Text size="sm">
-        {work.account && `${work.account} · `}
-        {i18n.t("should have been done by {by}", { by })}
-      </Text>
-    </Card>
   );
 }

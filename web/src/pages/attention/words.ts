@@ -1,5 +1,5 @@
 import { i18n } from "@lingui/core";
-import type { Attention, Take } from "../../api/attention";
+import type { Attention, Take, Work } from "../../api/attention";
 import type { Entity, Field } from "../../api/types";
 
 // sentence says what has happened; name gives people the names that they are known by. Only what has no
@@ -51,6 +51,16 @@ function refusal(item: Attention, entity: Entity, who: string): string {
   }
   const reason = field ? `${field.label}${item.message.slice(field.name.length)}` : item.message;
   return i18n.t("What {who} entered for {title} was not taken. {reason}", { who, title, reason });
+}
+
+// owed says what is to be done by when.
+export function owed(work: Work): string {
+  const day = work.what === "task";
+  const at = new Date(day ? `${work.by}T00:00:00` : work.by); // a date alone would be read as of Greenwich
+  const by = at.toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: day ? undefined : "short" });
+  if (work.what === "answer") return i18n.t("an answer was promised by {by}", { by });
+  if (work.what === "solve") return i18n.t("a solution was promised by {by}", { by });
+  return i18n.t("should have been done by {by}", { by });
 }
 
 export function kindOf(kind: Attention["kind"]): string {
