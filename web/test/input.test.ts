@@ -246,3 +246,12 @@ test("the attention list warns of a case before it is late, and a late task is d
   await page.getByRole("article", { name: "Water the fern" }).getByRole("button", { name: "Done" }).click();
   await expect.poll(() => found(page, "activity", `id == "${task}"`, "done")).toEqual([true]);
 });
+
+test("a search that fails does not say that there is nothing", async ({ page }) => {
+  await page.goto("/app/call");
+  await page.route(/\/search\?/, (route) => route.abort());
+  await page.getByRole("button", { name: "Find anything" }).click();
+  await page.getByRole("dialog").getByRole("textbox").fill("Platypus");
+  await page.getByRole("dialog").getByText("(unreachable)").waitFor();
+  expect(await page.getByText("Nothing is called that here.").count()).toBe(0);
+});

@@ -1,16 +1,21 @@
 import { problem } from "./client";
 import { prove } from "./session";
 
-// take gives the browser what the node answers to a GET, as a file. The node may want a fresh proof first.
+// take gives the browser what the node answers to a GET, as a file.
 export async function take(path: string, asked: Record<string, string>, name: string): Promise<void> {
+  save(await fetched(path, asked), name);
+}
+
+// fetched is what the node answers to a GET. It may want a fresh proof first.
+export async function fetched(path: string, asked: Record<string, string> = {}): Promise<Blob> {
   const answer = await fetch(`/api/v1/${path}?${new URLSearchParams(asked)}`, { credentials: "same-origin" });
   if (!answer.ok) {
     const refused = problem(answer, await answer.text());
     const doubt = answer.status === 401 ? "ended" : refused.code === "step_up_required" ? "old" : undefined;
-    if (doubt && (await prove(doubt))) return take(path, asked, name);
+    if (doubt && (await prove(doubt))) return fetched(path, asked);
     throw refused;
   }
-  save(await answer.blob(), name);
+  return answer.blob();
 }
 
 // save gives the browser a file.

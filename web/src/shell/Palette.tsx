@@ -113,7 +113,10 @@ export function Palette(props: { asked: number; onKeys: () => void; onHelp: (scr
               </Spotlight.ActionsGroup>
             ),
         )}
-        {!first && !records.busy && <Spotlight.Empty>{i18n.t("Nothing is called that here.")}</Spotlight.Empty>}
+        {records.trouble && <Spotlight.Empty>{records.trouble.message}</Spotlight.Empty>}
+        {!first && !records.busy && !records.trouble && (
+          <Spotlight.Empty>{i18n.t("Nothing is called that here.")}</Spotlight.Empty>
+        )}
       </Spotlight.ActionsList>
     </Spotlight.Root>
   );
@@ -150,7 +153,7 @@ function useEnter(stale: boolean, first?: Choice) {
 }
 
 // useRecords finds records by words, or has those that were looked at last where there are none.
-function useRecords(words: string): { choices: Choice[]; busy: boolean } {
+function useRecords(words: string): { choices: Choice[]; busy: boolean; trouble: Error | null } {
   const go = useNavigate();
   const schema = useSchema();
   const { data: session } = useSession();
@@ -166,6 +169,7 @@ function useRecords(words: string): { choices: Choice[]; busy: boolean } {
   const found: Found[] = words ? hits : visits(session?.actor ?? "").slice(0, 5);
   return {
     busy,
+    trouble: search.failureReason,
     choices: found.map((r) => {
       const entity = schema.data?.entities.find((e) => e.name === r.entity);
       return {

@@ -19,7 +19,8 @@ export function JobPage() {
   if (job.data && schema.data) return <Steps key={job.data.id} job={job.data} schema={schema.data} />;
   if (!job.error) return <Skeleton height={300} aria-label={i18n.t("Loading")} />;
   return (
-    <Alert color="red" title={i18n.t("There is no such import")}>
+    <Alert color="red" title={i18n.t("This cannot be shown")}>
+      <Text size="sm">{job.error.message}</Text>
       <Anchor renderRoot={(props) => <Link to="/import" {...props} />}>{i18n.t("All imports")}</Anchor>
     </Alert>
   );

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Group, List, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useNavigate } from "@tanstack/react-router";
+import { fetched } from "../../api/download";
 import { failedAddress, forget, type Job, start, turn, upload } from "../../api/imports";
 import type { Entity } from "../../api/types";
 import { pluralOf } from "../../ui/labels";
@@ -22,7 +23,7 @@ export function Result({ job, entity, setup }: Props) {
   const remove = useMutation({ mutationFn: () => forget(job.id), onSuccess: () => navigate({ to: "/import" }) });
   const correct = useMutation({
     mutationFn: async () => {
-      const rows = await (await fetch(failedAddress(job.id), { credentials: "same-origin" })).blob();
+      const rows = await fetched(`jobs/${job.id}/failed`);
       const next = await upload(rows, failedName(job), () => {}, new AbortController().signal);
       keepDraft(next.id, job.spec.entity, setup);
       return start(next.id, job.spec, true);
