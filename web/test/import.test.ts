@@ -40,6 +40,8 @@ test("a file with wrong cells is corrected, imported and taken back", async ({ c
   await page.getByLabel("Rating").first().fill("warm"); // in both rows
   await page.getByLabel("Employees").fill("20");
   await page.getByLabel("Company name").fill("Tern Lamps");
+  await page.reload();
+  expect(await page.getByLabel("Employees").inputValue()).toBe("20");
   expect(await lamps()).toEqual([]);
   await page.getByRole("button", { name: "Check again" }).click();
   await page.getByRole("button", { name: "Import 4 records" }).click();

@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
-import { type Fix, type Job, start, turn, useWrong } from "../../api/imports";
+import { type Job, start, turn, useWrong } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
+import { useDraft } from "../../ui/draft";
 import { plain, type Setup, settle, specOf } from "./setup";
 import { Tally } from "./Tally";
-import { WrongRows } from "./WrongRows";
+import { type Edit, WrongRows } from "./WrongRows";
 
 interface Props {
   job: Job;
@@ -20,8 +20,11 @@ interface Props {
 // Check shows what an import would do, and lets the wrong cells be corrected before.
 export function Check({ job, entity, setup, onChange, onBack }: Props) {
   const wrong = useWrong(job);
-  const [fixes, setFixes] = useState<Fix[]>([]);
-  const [everywhere, setEverywhere] = useState<Setup["values"]>([]);
+  const draft = useDraft(`import/${job.id}`);
+  const edits: Record<string, Edit> = JSON.parse(String(draft.typed.cells ?? "{}"));
+  const cells = Object.values(edits);
+  const fixes = cells.filter((e) => !e.all).map(({ line, column, cell }) => ({ line, column, cell }));
+  const everywhere = cells.filter((e) => e.all).map((e) => ({ header: e.column, cell: e.was, value: e.cell }));
   const found = job.found ?? { rows: 0, columns: [] };
   const again = useMutation({
     mutationFn: () => {
@@ -29,6 +32,7 @@ export function Check({ job, entity, setup, onChange, onBack }: Props) {
       onChange(entity.name, next);
       return start(job.id, specOf(entity, next, found), true, fixes);
     },
+    onSuccess: () => draft.drop(),
   });
   const go = useMutation({
     mutationFn: () => start(job.id, job.spec, false),
@@ -37,7 +41,7 @@ export function Check({ job, entity, setup, onChange, onBack }: Props) {
   const resume = useMutation({ mutationFn: () => turn(job.id, "resume") });
   const n = job.counts;
   const useful = n.created + n.updated;
-  const edited = fixes.length + everywhere.length > 0;
+  const edited = cells.length > 0;
   const error = again.error ?? go.error ?? resume.error;
   if (job.state === "stopped") {
     return (
@@ -62,8 +66,8 @@ export function Check({ job, entity, setup, onChange, onBack }: Props) {
           header={wrong.data.header}
           rows={wrong.data.items}
           count={n.failed + (n.partial ?? 0)}
-          onFixes={setFixes}
-          onEverywhere={setEverywhere}
+          edits={edits}
+          onEdits={(to) => draft.put({ seen: "", typed: { cells: JSON.stringify(to) }, before: {} })}
         />
       )}
       {error && <Alert color="red">{plain(error.message)}</Alert>}

@@ -4,7 +4,7 @@ import { useState } from "react";
 import type { Column, Fix, Wrong } from "../../api/imports";
 import type { Entity } from "../../api/types";
 import classes from "./import.module.css";
-import { plain, type Setup } from "./setup";
+import { plain } from "./setup";
 
 interface Props {
   entity: Entity;
@@ -12,27 +12,22 @@ interface Props {
   header: string[];
   rows: Wrong[];
   count: number; // of all
-  onFixes: (fixes: Fix[]) => void;
-  onEverywhere: (values: Setup["values"]) => void;
+  edits: Record<string, Edit>; // by line and column
+  onEdits: (edits: Record<string, Edit>) => void;
 }
 
-interface Edit extends Fix {
+// An Edit is a cell as somebody has corrected it.
+export interface Edit extends Fix {
   was: string;
-  all: boolean;
+  all: boolean; // in every row that has the same
 }
 
 // WrongRows shows the cells that are wrong, to be corrected where they stand.
-export function WrongRows({ entity, columns, header, rows, count, onFixes, onEverywhere }: Props) {
-  const [edits, setEdits] = useState<Record<string, Edit>>({});
+export function WrongRows({ entity, columns, header, rows, count, edits, onEdits }: Props) {
   const edit = (next: Edit) => {
     const all = { ...edits, [`${next.line} ${next.column}`]: next };
     if (next.cell === next.was) delete all[`${next.line} ${next.column}`];
-    setEdits(all);
-    const list = Object.values(all);
-    onFixes(list.filter((e) => !e.all).map(({ line, column, cell }) => ({ line, column, cell })));
-    onEverywhere(
-      list.filter((e) => e.all).map(({ column, was, cell }) => ({ header: column, cell: was, value: cell })),
-    );
+    onEdits(all);
   };
   const [every, setEvery] = useState<number[]>([]); // lines of which all cells are shown
   const often = new Map<string, number>();
