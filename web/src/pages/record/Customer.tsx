@@ -6,6 +6,7 @@ import { useEntity } from "../../api/hooks";
 import { type Ordered, type Section, useOverview } from "../../api/overview";
 import type { Item } from "../../api/types";
 import { Value } from "../../ui/Value";
+import { AllOf } from "./AllOf";
 import { Records } from "./Records";
 import css from "./record.module.css";
 import { Timeline } from "./Timeline";
@@ -104,7 +105,9 @@ function Part({ label, entity, by, id, title, section, children }: PartProps) {
       {children}
       {section.more > 0 && (
         <Text size="sm" c="dimmed" mt="xs">
-          {i18n.t("{n, plural, one {and # more} other {and # more}}", { n: section.more })}
+          <AllOf {...{ entity, by, id }}>
+            {i18n.t("{n, plural, one {and # more} other {and # more}}", { n: section.more })}
+          </AllOf>
         </Text>
       )}
     </Paper>

@@ -5,6 +5,7 @@ import { Link } from "@tanstack/react-router";
 import { page } from "../../api/client";
 import { useSchema } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
+import { AllOf } from "./AllOf";
 import { Records } from "./Records";
 
 interface Relation {
@@ -61,7 +62,11 @@ function Belonging({ entity, field, id, title }: Relation & { id: string; title:
       <Group justify="space-between" mt="xs">
         <Text size="sm" c="dimmed">
           {list.data.items.length === 0 && i18n.t("None")}
-          {list.data.next && i18n.t("There are more.")}
+          {list.data.next && (
+            <AllOf entity={entity.name} by={field.name} id={id}>
+              {i18n.t("There are more.")}
+            </AllOf>
+          )}
         </Text>
         <Anchor
           component={Link}
