@@ -46,7 +46,8 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
   const navigate = useNavigate();
   const draft = useDraft(`${entity.name}/new`);
   const lines = useDraft(`${entity.name}/new/lines`);
-  const [id] = useState(() => draft.seen || newID());
+  const [untouched] = useState(newID);
+  const id = draft.seen || untouched; // it ends with the draft: the next one is another document, in every tab
   const [faults, setFaults] = useState<Faults>({});
   const [saving, setSaving] = useState(false);
   useEffect(() => {
@@ -60,7 +61,7 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
   const all = [...fields, ...places, ...quiet];
   const today = localMinute(new Date()).slice(0, 10);
   const first = (f: Field) => given[f.name] ?? (f.required && f.kind === "date" ? today : undefined);
-  const typed = Object.fromEntries(all.map((f) => [f.name, draft.typed[f.name] ?? typedOf(f, first(f))]));
+  const typed = { ...Object.fromEntries(all.map((f) => [f.name, typedOf(f, first(f))])), ...draft.typed };
   const values = Object.fromEntries(
     all.filter((f) => !isEmpty(typed[f.name] ?? null)).map((f) => [f.name, sent(f, typed[f.name] ?? null)]),
   );
@@ -81,10 +82,10 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
   const takeOver = async (customer: string) => {
     const account = await get<Item>(`account/${customer}`).catch(() => undefined);
     for (const f of all.filter((f) => account && taken.includes(f.name)))
-      draft.type(f, typedOf(f, account?.[f.name]), id);
+      draft.type(f, typedOf(f, account?.[f.name]), newID());
   };
   const type = (field: Field, value: Typed) => {
-    draft.type(field, value, id);
+    draft.type(field, value, newID());
     const customer = field.name === "account" && (value as { id: string } | null)?.id;
     if (customer) takeOver(customer);
   };
