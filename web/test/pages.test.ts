@@ -41,6 +41,7 @@ const pages = {
 };
 
 // What stands how close together on these follows from the hour, or from what other tests do meanwhile.
+// It is measured when pictures are taken, for which this test runs alone.
 const moving = /^(home|list|board|map|attention|fleet|desk|agenda|week|dashboard|saved|audit|record|order|case)$/;
 
 const pictures = process.env.SCREENSHOTS; // a directory: all looks are taken and kept there
@@ -65,7 +66,7 @@ test.for(looks)("every page can be used by everybody: %o", { timeout: 400_000 },
     await page.goto(path);
     await page.getByRole("heading", { level: 1 }).waitFor();
     await loaded();
-    const found = await barriers(page, !moving.test(name));
+    const found = await barriers(page, Boolean(pictures) || !moving.test(name));
     violations += found.length;
     expect.soft(found, name).toEqual([]);
     // A phone is narrower than a desktop at 200 % zoom.
