@@ -255,3 +255,18 @@ test("a search that fails does not say that there is nothing", async ({ page }) 
   await page.getByRole("dialog").getByText("(unreachable)").waitFor();
   expect(await page.getByText("Nothing is called that here.").count()).toBe(0);
 });
+
+test("an answer to a case whose own answer was lost is given once", async ({ page, make }) => {
+  const id = await make("case", {
+    subject: "Hello?",
+    account: await make("account", { name: "Faint Line", territory }),
+  });
+  await page.goto(`/app/desk?case=${id}`);
+  await page.getByLabel("Your answer").fill("We hear you");
+  await page.route(/\/mutations$/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await button(page, "Answer").click();
+  await page.getByRole("alert").getByText("does not answer").first().waitFor();
+  await button(page, "Answer").click();
+  await expect.poll(() => page.getByLabel("Your answer").inputValue()).toBe("");
+  expect(await found(page, "activity", `case == "${id}" && kind == "email"`, "subject")).toEqual(["Re: Hello?"]);
+});

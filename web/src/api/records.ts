@@ -26,13 +26,16 @@ export function newID(): string {
   return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-8${random.slice(3, 6)}-${random.slice(6, 18)}`;
 }
 
+const exists = (error: unknown, id: string) =>
+  error instanceof Problem && error.code === "already_exists" && error.message.includes(id);
+
 // createOnce makes a record of a known id. Who asks again after a line broke makes no second one, but
 // has the first as it is now wanted.
 export async function createOnce(entity: Entity, id: string, fields: Fields): Promise<Written> {
   try {
     return await create(entity.name, { id, ...fields });
   } catch (error) {
-    if (!(error instanceof Problem && error.code === "already_exists" && error.message.includes(id))) throw error;
+    if (!exists(error, id)) throw error;
     const fixed = new Set(entity.fields.filter((f) => f.immutable).map((f) => f.name));
     return change(entity.name, id, "", Object.fromEntries(Object.entries(fields).filter(([name]) => !fixed.has(name))));
   }
@@ -74,6 +77,17 @@ export interface Op {
 
 // mutate makes an edit of several records that stands or falls whole.
 export const mutate = (intent: string, ops: Op[]) => ask<Written>("POST", "mutations", { body: { intent, ops } });
+
+// mutateOnce makes a record of a known id, and other changes with it. Who asks again after a line broke
+// makes only the others.
+export async function mutateOnce(intent: string, made: Op & { record: string }, others: Op[] = []): Promise<void> {
+  try {
+    await mutate(intent, [made, ...others]);
+  } catch (error) {
+    if (!exists(error, made.record)) throw error;
+    if (others.length > 0) await mutate(intent, others);
+  }
+}
 
 // waiting tells which fields of a record, by id, have values that no master has decided on yet: the
 // token names them. It is undefined if nothing waits.

@@ -1,4 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from "react";
+import { newID } from "../api/records";
 import type { Field } from "../api/types";
 import { actor } from "../api/who";
 import type { Typed } from "./entry";
@@ -47,6 +48,8 @@ function unsent(sent: Draft["typed"], now: Draft["typed"]): Draft["typed"] {
 export interface Drafting extends Draft {
   kept: boolean;
   type: (field: Field, typed: Typed, seen?: string, before?: unknown) => void;
+  // say types into a message. Seen is then an id for these very words: sent again they make no second one.
+  say: (field: Field, typed: Typed) => void;
   drop: (...names: string[]) => void; // all if it names none
   dropSent: (sent: Draft["typed"]) => void; // keeps what is unsent
   see: (field: Field, value: unknown) => void; // that somebody else has given it this value meanwhile
@@ -77,6 +80,10 @@ export function useDraft(key: string): Drafting {
         }),
         field.kind === "sealed" ? field.name : undefined,
       ),
+    [turn],
+  );
+  const say = useCallback<Drafting["say"]>(
+    (field, typed) => turn((old) => ({ ...none, seen: newID(), typed: { ...old.typed, [field.name]: typed } })),
     [turn],
   );
   const drop = useCallback<Drafting["drop"]>(
@@ -110,7 +117,7 @@ export function useDraft(key: string): Drafting {
     window.addEventListener("storage", follow); // it tells of other tabs only
     return () => window.removeEventListener("storage", follow);
   }, [key]);
-  return { ...state.draft, kept: state.kept, type, drop, dropSent, see, put };
+  return { ...state.draft, kept: state.kept, type, say, drop, dropSent, see, put };
 }
 
 // forgetDrafts leaves nothing of what a user has typed to who uses this browser next.

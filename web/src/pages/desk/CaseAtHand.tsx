@@ -18,7 +18,7 @@ import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { page } from "../../api/client";
 import { queries, useEntity, useItem } from "../../api/hooks";
-import { type Fields, mutate, type Op, tokenOf } from "../../api/records";
+import { type Fields, mutate, mutateOnce, newID, type Op, tokenOf } from "../../api/records";
 import type { Item } from "../../api/types";
 import { ago } from "../../ui/ago";
 import { Countdown } from "../../ui/Countdown";
@@ -50,13 +50,14 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
   const mutationKey = ["desk", id];
   const edit = useMutation({
     mutationKey,
-    mutationFn: ({ fields, says }: Change) => {
+    mutationFn: async ({ fields, says }: Change) => {
       const ops: Op[] = [];
-      const at = new Date().toISOString();
-      if (says && inPortal) ops.push({ op: "create", entity: "message", fields: { case: id, body: says.body } });
-      else if (says) ops.push({ op: "create", entity: "activity", fields: { case: id, at, ...says } });
       if (fields && item.data) ops.push({ op: "patch", entity: "case", record: id, seen: tokenOf(item.data), fields });
-      return mutate("case.desk", ops);
+      if (!says) return void (await mutate("case.desk", ops));
+      const words = inPortal
+        ? { entity: "message", fields: { case: id, body: says.body } }
+        : { entity: "activity", fields: { case: id, at: new Date().toISOString(), ...says } };
+      await mutateOnce("case.desk", { op: "create", record: draft.seen || newID(), ...words }, ops);
     },
     onMutate: () => draft.typed,
     onSuccess: (_, { says }, sent) => {
@@ -148,9 +149,9 @@ export function CaseAtHand({ id, me }: { id: string; me?: Item }) {
             minRows={3}
             maxRows={14}
             value={answer}
-            onChange={(e) => draft.type(text, e.currentTarget.value)}
+            onChange={(e) => draft.say(text, e.currentTarget.value)}
           />
-          <Articles onInsert={(body) => draft.type(text, [answer.trim(), body].filter(Boolean).join("\n\n"))} />
+          <Articles onInsert={(body) => draft.say(text, [answer.trim(), body].filter(Boolean).join("\n\n"))} />
           <Group gap="xs">
             {!mine && me && button(i18n.t("Take it"), { fields: { owner: me.id, status: "assigned" } }, !mail)}
             {mail && button(i18n.t("Answer"), { says: mail, fields: assigned }, true)}

@@ -3,9 +3,9 @@ import { Button, Group, SegmentedControl, Stack, Text, Textarea } from "@mantine
 import { useState } from "react";
 import { queries } from "../../api/hooks";
 import { createOnce, newID } from "../../api/records";
-import type { Entity, Field } from "../../api/types";
+import type { Entity } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { sent, type Typed, typedOf } from "../../ui/entry";
+import { sent, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
 import { fieldsOf } from "./Fields";
 import { type Faults, faultsBy } from "./faults";
@@ -34,9 +34,6 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
   const kind = String(draft.typed.kind ?? "note");
   const text = String(draft.typed.body ?? "");
   const fields = fieldsOf(activity, asks[kind] ?? []);
-  // The id is that of these very words: saved again they make no second note, and others do not replace them.
-  const type = (field: Field, typed: Typed) =>
-    draft.put({ seen: newID(), typed: { ...draft.typed, [field.name]: typed }, before: {} });
 
   const save = async () => {
     if (text.trim() === "" || saving) return;
@@ -75,7 +72,7 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
         size="xs"
         w="fit-content"
         value={kind}
-        onChange={(value) => type(kinds, value)}
+        onChange={(value) => draft.say(kinds, value)}
         data={Object.keys(asks).map((value) => ({ value, label: labels[value] ?? value }))}
       />
       <Textarea
@@ -85,7 +82,7 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
         minRows={2}
         maxRows={12}
         value={text}
-        onChange={(e) => type(body, e.currentTarget.value)}
+        onChange={(e) => draft.say(body, e.currentTarget.value)}
         error={Object.values(faults)[0]}
       />
       {fields.length > 0 && (
@@ -95,7 +92,7 @@ export function Composer({ activity, of, id }: { activity: Entity; of: string; i
               key={f.name}
               field={f}
               typed={draft.typed[f.name] ?? typedOf(f, undefined)}
-              onType={(typed) => type(f, typed)}
+              onType={(typed) => draft.say(f, typed)}
             />
           ))}
         </Group>

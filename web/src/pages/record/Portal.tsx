@@ -3,7 +3,7 @@ import { Alert, Button, Group, Paper, Stack, Text, Textarea, TextInput, Title } 
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { ask, page } from "../../api/client";
 import { queries, useEntity } from "../../api/hooks";
-import { create } from "../../api/records";
+import { mutateOnce, newID } from "../../api/records";
 import { useDraft } from "../../ui/draft";
 
 interface Invitation {
@@ -49,7 +49,13 @@ export function Messages({ id }: { id: string }) {
     queryFn: ({ signal }) => page("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 }, signal),
   });
   const send = useMutation({
-    mutationFn: () => create("message", { case: id, body: text }),
+    mutationFn: () =>
+      mutateOnce("message.create", {
+        op: "create",
+        entity: "message",
+        record: draft.seen || newID(),
+        fields: { case: id, body: text },
+      }),
     onMutate: () => draft.typed,
     onSuccess: (_, __, sent) => {
       draft.dropSent(sent);
@@ -76,7 +82,7 @@ export function Messages({ id }: { id: string }) {
           autosize
           minRows={2}
           value={text}
-          onChange={(e) => draft.type(field, e.currentTarget.value)}
+          onChange={(e) => draft.say(field, e.currentTarget.value)}
         />
         {send.error && (
           <Alert color="red" role="alert">
