@@ -205,7 +205,7 @@ test("an edit in the attention list names what it links to, and has the fields o
   page,
   make,
 }) => {
-  const account = await make("account", { name: "Linked Lamps", territory });
+  const account = await make("account", { name: "Linked Ladders", territory });
   const ops = [
     { op: "create", entity: "order", record: crypto.randomUUID(), fields: { account } },
     { op: "create", entity: "order_line", record: crypto.randomUUID(), fields: { quantity: "17" } },
@@ -220,7 +220,7 @@ test("an edit in the attention list names what it links to, and has the fields o
   };
   await page.route(/\/v1\/attention\?/, (route) => route.fulfill({ json: { items: [refused] } }));
   await page.goto("/app/attention");
-  await page.getByText("Account: Linked Lamps").waitFor();
+  await page.getByText("Account: Linked Ladders").waitFor();
   await page.getByText("Quantity: 17").waitFor();
 });
 
