@@ -15,7 +15,7 @@ export default defineConfig({
           exclude: withoutBrowser,
           globalSetup: "test/setup.ts",
           expect: { poll: { timeout: 30_000 } },
-          testTimeout: 120_000,
+          testTimeout: 240_000,
           hookTimeout: 60_000,
         },
       },

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import type axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
@@ -40,8 +41,11 @@ export const test = base.extend<Fixtures>({
   },
 });
 
-export const browse = (): Promise<Browser> =>
-  chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args: ["--no-sandbox"] });
+// The whole browser draws its own windows even where nobody sees them, and tests take half as long again.
+const shell = "/usr/bin/chromium-headless-shell";
+const executablePath = process.env.CHROMIUM ?? (existsSync(shell) ? shell : "/usr/bin/chromium");
+
+export const browse = (): Promise<Browser> => chromium.launch({ executablePath, args: ["--no-sandbox"] });
 
 // visit opens a browser that nobody has used. What it refuses or a script throws fails the test.
 export async function visit(browser: Browser, at: Place, look: Look = {}): Promise<Page> {
