@@ -152,7 +152,7 @@ function Done({ item, due }: { item: Item; due: string }) {
   return (
     <Checkbox
       size="xs"
-      mt={6}
+      my={6}
       checked={done}
       onChange={(event) => turn.mutate(event.currentTarget.checked)}
       label={done || !due ? i18n.t("Done") : i18n.t("to do until {date}", { date: due })}
