@@ -92,7 +92,7 @@ func TestLayers(t *testing.T) {
 
 // callers are the files that may make an HTTP client: they call nodes, at addresses that whoever
 // started them has given. All else goes through package egress.
-var callers = []string{"egress/egress.go", "httpapi/client.go", "cmd/tradepost/root.go", "cmd/tradepost/completion.go", "devcluster/desk.go",
+var callers = []string{"egress/egress.go", "httpapi/client.go", "cmd/tradepost/root.go", "cmd/tradepost/completion.go", "cmd/tradepost/doctor.go", "devcluster/desk.go",
 	"processtest/place.go", "processtest/post.go", "processtest/proof.go"}
 
 // TestEgress looks for ways past the client that refuses private networks.
