@@ -61,10 +61,11 @@ export default defineConfig(({ mode }) => ({
     modulePreload: { polyfill: false },
     rolldownOptions: {
       input: mode === "portal" ? "portal.html" : "index.html",
-      // What most pages need is in two files, for many small ones compress badly.
+      // What every page needs, and what most do, is in few files: many small ones compress badly and load slowly.
       output: {
         codeSplitting: {
           groups: [
+            { name: "shell", tags: ["$initial"] },
             { name: "common", test: /node_modules\/(?!@atlaskit|@tanstack)/, minShareCount: 8 },
             { name: "staff", test: /node_modules\/@tanstack/, minShareCount: 8 },
           ],

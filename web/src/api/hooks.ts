@@ -16,12 +16,12 @@ export const queries = new QueryClient({
   },
 });
 
-export const useSchema = () =>
-  useQuery({ queryKey: ["schema"], queryFn: ({ signal }) => get<Schema>("schema", {}, signal), select: spoken });
+export const schemaQuery = { queryKey: ["schema"], queryFn: () => get<Schema>("schema") };
+
+export const useSchema = () => useQuery({ ...schemaQuery, select: spoken });
 
 // useDefinitions is the schema as it is defined: with labels in the company's own language.
-export const useDefinitions = () =>
-  useQuery({ queryKey: ["schema"], queryFn: ({ signal }) => get<Schema>("schema", {}, signal) });
+export const useDefinitions = () => useQuery(schemaQuery);
 
 export function useEntity(name: string): Entity | undefined {
   return useSchema().data?.entities.find((e) => e.name === name);

@@ -13,12 +13,13 @@ export interface Session {
   owes?: "set_up" | "confirm"; // a second proof that his role asks for
 }
 
-export const useSession = () =>
-  useQuery({
-    queryKey: ["session"],
-    queryFn: ({ signal }) => get<Session>("session", {}, signal),
-    staleTime: Number.POSITIVE_INFINITY,
-  });
+export const sessionQuery = {
+  queryKey: ["session"],
+  queryFn: () => get<Session>("session"),
+  staleTime: Number.POSITIVE_INFINITY,
+};
+
+export const useSession = () => useQuery(sessionQuery);
 
 // actor is who is signed in. The shell shows no page before that is known.
 export const actor = (): string => queries.getQueryData<Session>(["session"])?.actor ?? "";
