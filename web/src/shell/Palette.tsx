@@ -10,6 +10,7 @@ import { useSchema } from "../api/hooks";
 import { type Power, useSession } from "../api/who";
 import { activate, type Language, languages } from "../locales";
 import { duties } from "../ui/administration";
+import { Deferred } from "../ui/Deferred";
 import { labelOf, pluralOf } from "../ui/labels";
 import { areas, iconOf } from "./areas";
 import { guides } from "./guides";
@@ -91,32 +92,34 @@ export function Palette(props: { asked: number; onKeys: () => void; onHelp: (scr
         onKeyDownCapture={enter.onKey}
       />
       <Spotlight.ActionsList>
-        {groups.map(
-          ([label, choices]) =>
-            choices.length > 0 && (
-              <Spotlight.ActionsGroup key={label} label={label}>
-                {choices.map((c) => (
-                  <Spotlight.Action key={c.id} onClick={c.run}>
-                    <Group gap="sm" wrap="nowrap" w="100%">
-                      <Icon name={c.icon} />
-                      <Text size="sm" truncate flex={1}>
-                        {c.label}
-                      </Text>
-                      {c.detail && (
-                        <Text size="xs" opacity={0.8}>
-                          {c.detail}
+        <Deferred>
+          {groups.map(
+            ([label, choices]) =>
+              choices.length > 0 && (
+                <Spotlight.ActionsGroup key={label} label={label}>
+                  {choices.map((c) => (
+                    <Spotlight.Action key={c.id} onClick={c.run}>
+                      <Group gap="sm" wrap="nowrap" w="100%">
+                        <Icon name={c.icon} />
+                        <Text size="sm" truncate flex={1}>
+                          {c.label}
                         </Text>
-                      )}
-                    </Group>
-                  </Spotlight.Action>
-                ))}
-              </Spotlight.ActionsGroup>
-            ),
-        )}
-        {records.trouble && <Spotlight.Empty>{records.trouble.message}</Spotlight.Empty>}
-        {!first && !records.busy && !records.trouble && (
-          <Spotlight.Empty>{i18n.t("Nothing is called that here.")}</Spotlight.Empty>
-        )}
+                        {c.detail && (
+                          <Text size="xs" opacity={0.8}>
+                            {c.detail}
+                          </Text>
+                        )}
+                      </Group>
+                    </Spotlight.Action>
+                  ))}
+                </Spotlight.ActionsGroup>
+              ),
+          )}
+          {records.trouble && <Spotlight.Empty>{records.trouble.message}</Spotlight.Empty>}
+          {!first && !records.busy && !records.trouble && (
+            <Spotlight.Empty>{i18n.t("Nothing is called that here.")}</Spotlight.Empty>
+          )}
+        </Deferred>
       </Spotlight.ActionsList>
     </Spotlight.Root>
   );

@@ -14,6 +14,7 @@ import {
   useSavedReports,
 } from "../../api/reports";
 import { useSession } from "../../api/who";
+import { Deferred } from "../../ui/Deferred";
 import { AsOf } from "../../ui/report/AsOf";
 import { FileMenu } from "../../ui/report/FileMenu";
 import { stockName } from "../../ui/report/names";
@@ -61,32 +62,34 @@ export function DashboardPage() {
     <Stack gap="md">
       <Group justify="space-between">
         <Title order={1}>{current ? stockName(current) : i18n.t("Dashboards")}</Title>
-        <Group gap="xs">
-          <Choice list={list.data ?? []} me={me} chosen={chosen} onChoose={(to) => open(to)} />
-          {dashboard && <FileMenu path={`dashboards/${chosen}/file`} name={stockName(dashboard)} />}
-          {dashboard && <Schedules of={{ kind: "dashboard", id: chosen }} />}
-          {dashboard && (
-            <Button size="xs" variant={edits ? "filled" : "default"} loading={copy.isPending} onClick={change}>
-              {edits ? i18n.t("Done") : mine ? i18n.t("Change") : i18n.t("Make it your own")}
-            </Button>
-          )}
-          <Menu shadow="md" position="bottom-end">
-            <Menu.Target>
-              <Button size="xs" variant="default" rightSection={<span aria-hidden>▾</span>}>
-                {i18n.t("More")}
+        <Group gap="xs" mih={30}>
+          <Deferred>
+            <Choice list={list.data ?? []} me={me} chosen={chosen} onChoose={(to) => open(to)} />
+            {dashboard && <FileMenu path={`dashboards/${chosen}/file`} name={stockName(dashboard)} />}
+            {dashboard && <Schedules of={{ kind: "dashboard", id: chosen }} />}
+            {dashboard && (
+              <Button size="xs" variant={edits ? "filled" : "default"} loading={copy.isPending} onClick={change}>
+                {edits ? i18n.t("Done") : mine ? i18n.t("Change") : i18n.t("Make it your own")}
               </Button>
-            </Menu.Target>
-            <Menu.Dropdown>
-              <Menu.Item onClick={() => copy.mutate({ name: i18n.t("My dashboard"), cards: [] })}>
-                {i18n.t("New dashboard")}
-              </Menu.Item>
-              {mine && (
-                <Menu.Item color="red" onClick={() => remove.mutate(chosen)}>
-                  {i18n.t("Delete the dashboard")}
+            )}
+            <Menu shadow="md" position="bottom-end">
+              <Menu.Target>
+                <Button size="xs" variant="default" rightSection={<span aria-hidden>▾</span>}>
+                  {i18n.t("More")}
+                </Button>
+              </Menu.Target>
+              <Menu.Dropdown>
+                <Menu.Item onClick={() => copy.mutate({ name: i18n.t("My dashboard"), cards: [] })}>
+                  {i18n.t("New dashboard")}
                 </Menu.Item>
-              )}
-            </Menu.Dropdown>
-          </Menu>
+                {mine && (
+                  <Menu.Item color="red" onClick={() => remove.mutate(chosen)}>
+                    {i18n.t("Delete the dashboard")}
+                  </Menu.Item>
+                )}
+              </Menu.Dropdown>
+            </Menu>
+          </Deferred>
         </Group>
       </Group>
       {shown.error && (
