@@ -1,4 +1,4 @@
-import type { Page } from "playwright-core";
+import type { Page, Request } from "playwright-core";
 
 // A Figure is how long one interaction took, in milliseconds from the moment that the browser got the key or click.
 export interface Figure {
@@ -47,18 +47,17 @@ const shortest = 16; // the API does not tell of shorter ones
 
 // requestsOf counts what the page asks of the node, but for the beats of its state and of discovery, and live changes.
 export function requestsOf(page: Page) {
-  const counted = { all: 0, open: 0 };
+  const counted = { all: 0, open: new Set<Request>() };
   const matters = (url: string) => url.includes("/api/v1/") && !/\/(status|discovery|changes)$/.test(url);
   page.on("request", (r) => {
     if (!matters(r.url())) return;
     counted.all++;
-    counted.open++;
+    counted.open.add(r);
   });
   for (const end of ["requestfinished", "requestfailed"] as const) {
-    page.on(end as "requestfinished", (r) => {
-      if (matters(r.url())) counted.open--;
-    });
+    page.on(end as "requestfinished", (r) => counted.open.delete(r));
   }
+  page.on("domcontentloaded", () => counted.open.clear()); // of those of the page before nothing may be told
   return counted;
 }
 
@@ -69,7 +68,7 @@ export async function settle(page: Page, requests: Requests): Promise<number> {
   for (;;) {
     const before = requests.all;
     const { now, changed } = await page.evaluate(() => ({ now: performance.now(), changed: window.watch.changed }));
-    if (requests.open === 0 && requests.all === before && now - changed > quiet) return changed;
+    if (requests.open.size === 0 && requests.all === before && now - changed > quiet) return changed;
     await page.waitForTimeout(20);
   }
 }
