@@ -65,7 +65,7 @@ export default defineConfig(({ mode }) => ({
       output: {
         codeSplitting: {
           groups: [
-            { name: "shell", tags: ["$initial"] },
+            ...(mode === "portal" ? [] : [{ name: "shell", tags: ["$initial" as const] }]), // the portal is one file as it is
             { name: "common", test: /node_modules\/(?!@atlaskit|@tanstack)/, minShareCount: 8 },
             { name: "staff", test: /node_modules\/@tanstack/, minShareCount: 8 },
           ],
