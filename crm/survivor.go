@@ -41,6 +41,10 @@ func madeID(sum [sha256.Size]byte) RecordID {
 	return id
 }
 
+// Merged reports whether r is the tombstone of a merged record. It has no values: the
+// survivor and the merge record have them.
+func (r *Record) Merged() bool { return r.Deleted && len(r.Cells) == 0 }
+
 // maxMerges bounds how many merges one id is followed over.
 const maxMerges = 100
 

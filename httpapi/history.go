@@ -132,7 +132,7 @@ func (h *RecordHistory) addMerges(rd *store.Reader, of *crm.Entity, rec *crm.Rec
 
 // titleOf returns the title of a record, also of one that a merge has left nothing of.
 func titleOf(e *crm.Entity, rec, merge *crm.Record) string {
-	if merge != nil && (rec == nil || rec.Deleted && len(rec.Cells) == 0) {
+	if merge != nil && (rec == nil || rec.Merged()) {
 		return merge.Value(crm.MergeTitle).Str()
 	}
 	return e.TitleOf(rec)

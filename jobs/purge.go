@@ -89,7 +89,7 @@ func (j *Jobs) look(ctx context.Context, fn func(*store.Reader) error) error {
 // what it was before.
 func holds(rd *store.Reader, e crm.EntityID, id crm.RecordID) (bool, error) {
 	rec, err := rd.Record(e, id)
-	if err == nil && (rec == nil || rec.Deleted && len(rec.Cells) == 0) {
+	if err == nil && (rec == nil || rec.Merged()) {
 		rec, err = crm.Survivor(rd.Record, e, id)
 	}
 	return rec != nil && rec.Forgotten() == 0, err

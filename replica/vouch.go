@@ -41,7 +41,7 @@ func (w *writer) vouchFor(op crm.Op) ([]crm.Op, error) {
 		op.Seen = w.upTo(op.Seen, op.Seen.Seq)
 		return []crm.Op{op}, err
 	}
-	if rec.Deleted && len(rec.Cells) == 0 { // it was merged, and a page of it shows nothing
+	if rec.Merged() { // a page of it shows nothing
 		op.Seen = w.upTo(op.Seen, 0)
 		return []crm.Op{op}, nil
 	}
