@@ -41,7 +41,13 @@ func appendShown(dst []byte, f FieldID, seq Seq) []byte {
 // TokenAt returns what a reader of r has seen of it, where r's Revs are of the
 // given timeline, without the incarnation. Use store's Reader.Token, which knows
 // both.
+//
+// The tombstone of a merged record shows no value, so its token covers none. Its Rev
+// would cover all that the record had, in the survivor and after the merge is undone.
 func (r *Record) TokenAt(timeline uint64) Token {
+	if r.Merged() {
+		return Token{Timeline: uint32(timeline)}
+	}
 	t := Token{Timeline: uint32(timeline), Rev: r.Stamp.Rev}
 	if t.Rev != Pending {
 		return t

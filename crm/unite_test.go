@@ -411,3 +411,21 @@ func TestMatch_ThatCannotBeIsSuggested(t *testing.T) {
 		t.Errorf("%d notes; want one that suggests to merge", len(notes))
 	}
 }
+
+// The tombstone of a merged record shows no value, so an edit made from it has seen none.
+func TestMerge_TombstoneTokenCoversNoValue(t *testing.T) {
+	for name, undone := range map[string]bool{"merged": false, "undone": true} {
+		t.Run(name, func(t *testing.T) {
+			b := twoAccounts(t)
+			want(t, b.merge(t, 1, 2, 1), Accepted, "")
+			token := b.records[rid(2)].TokenAt(0)
+			if undone {
+				want(t, b.part(t, 2), Accepted, "")
+			}
+			want(t, b.decideIn(t, 2, atMerge(300), patch(16, rid(2), token.Rev, txt(22, "c3"))), Merged, "")
+			if notes := b.attention("conflict"); len(notes) != 1 || !strings.Contains(notes[0].Value(AttentionLost).Str(), `"c2"`) {
+				t.Errorf("the replaced value is not kept as a conflict: %v", notes)
+			}
+		})
+	}
+}
