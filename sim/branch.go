@@ -368,7 +368,9 @@ func (b *branchNode) shared() bool {
 }
 
 // tidySoon has purged bytes removed, as production does in a loop of its own.
+// Until Tidy has run, the node counts as having something to purge.
 func (b *branchNode) tidySoon(d time.Duration) {
+	b.untidy = true
 	at := b.w.agenda.now + d
 	if b.tidyAt > b.w.agenda.now && b.tidyAt <= at {
 		return
