@@ -2,7 +2,11 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // purgedGone is I17: once a replica's proof that it has purged a territory is
@@ -26,6 +30,32 @@ func (p Purge) clean(h *History) error {
 		}
 	}
 	return nil
+}
+
+// reaches reports whether an op of an edit concerns one of the records that a node holds at
+// rev. That is the record that the op names or, if that one is merged, its survivor. It is
+// also any record of the entity into which a merge has put the edit's text: the text stays
+// in that record's history when the merge is undone. A merge record has no history.
+func (t *Timeline) reaches(e EditID, op crm.Op, rev crm.Rev, held map[store.RecordKey]*crm.Record) bool {
+	k := recordOf(op)
+	if kept := t.standsFor(op, rev); !kept.IsZero() {
+		k.ID = kept
+	}
+	if held[k] != nil {
+		return true
+	}
+	for ; t != nil; t, rev = t.parent, t.Begin {
+		for _, k := range t.keys[op.Entity] {
+			if r := held[k]; r != nil && !r.Merged() && slices.ContainsFunc(t.States[k], func(r *crm.Record) bool { return r.Stamp.Rev <= rev && hasText(r, e.Canary()) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func hasText(r *crm.Record, text string) bool {
+	return slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return c.Value.Str() == text })
 }
 
 // targets names the records that an edit was to change.

@@ -239,12 +239,13 @@ func (b *branchNode) purged() error {
 			p.May[e] = true
 		}
 	}
-	for _, e := range b.w.record.Edits {
+	for _, id := range p.Found {
+		e := b.w.record.Edit(id)
 		if e == nil {
 			continue
 		}
 		for _, op := range e.Ops {
-			if held[recordOf(op)] != nil {
+			if t.reaches(e.ID, op, b.shown.Rev, held) {
 				p.May[e.ID] = true
 			}
 		}
