@@ -45,6 +45,15 @@ func (d *decider) part(e *Entity, id RecordID) error {
 	return d.moveMerges(gone)
 }
 
+// MergeUndone returns the Rev at which the merge that r records was undone. It returns 0
+// if the merge stands or r is not a merge record.
+func (r *Record) MergeUndone() Rev {
+	if r.Entity != EntityMerge || r.Value(MergeStatus).Str() != statusUndone {
+		return 0
+	}
+	return r.Cell(MergeStatus).Stamp.Rev
+}
+
 // revive makes the merged record again from what the merge record has of it: its tombstone
 // may be gone.
 func (d *decider) revive(e *Entity, id RecordID, merge *Record) (*Record, error) {

@@ -29,6 +29,7 @@ type change struct {
 	touched []store.RecordKey // traces of the changes
 	all     bool              // anything may have changed: schema, site, territories
 	changed []crm.Change
+	merged  []store.RecordKey           // tombstones of merged records that came
 	dropped map[store.RecordKey]dropped // with what comes whole or was lost, and not put again
 	mended  map[crm.TerritoryID]int     // records that a repair has changed
 	cured   []suspicion
@@ -84,7 +85,7 @@ func (c *change) commit() error {
 		return badBatch("(%d, %d] does not continue %d", c.batch.From, c.batch.To, p.rev)
 	}
 	c.parts = p.target > 0
-	for _, step := range []func(position) error{c.noteLost, c.dropWhole, c.dropBuckets, c.applyItems, c.trim, c.dropForeign, c.keepCircle, c.record, c.verify, c.cure, c.judgeLost} {
+	for _, step := range []func(position) error{c.noteLost, c.dropWhole, c.dropBuckets, c.applyItems, c.trim, c.dropForeign, c.survivorsLeft, c.keepCircle, c.record, c.verify, c.cure, c.judgeLost} {
 		if err := step(p); err != nil {
 			return err
 		}

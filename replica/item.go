@@ -137,7 +137,9 @@ func (c *change) note(it *syncproto.Item, old, now *crm.Record) {
 		c.mend(now.Territory, now.Stamp.Rev)
 	}
 	ch := crm.Change{Entity: it.Entity, Record: it.ID, Rev: it.Rev, Left: now == nil}
-	c.left = c.left || now == nil || now.Forgotten() > c.batch.From
+	// An undone merge takes the merged record's values away. This node may have had them
+	// only in the merge record, without a tombstone that would leave now.
+	c.left = c.left || now == nil || max(now.Forgotten(), now.MergeUndone()) > c.batch.From
 	c.erased = c.erased || it.Entity == crm.EntityErasure
 	if now != nil {
 		ch.Rev, ch.Deleted = now.Stamp.Rev, now.Deleted
@@ -150,6 +152,9 @@ func (c *change) note(it *syncproto.Item, old, now *crm.Record) {
 	if now != nil {
 		c.r.sawEdit(now.Stamp)
 		c.noteTraced(now)
+		if now.Merged() {
+			c.merged = append(c.merged, k)
+		}
 	}
 	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityAttention && it.Entity != crm.EntityPurge {
 		c.all = true

@@ -229,6 +229,9 @@ func (r *Replica) purge(ctx context.Context, u unpurged) error {
 	if err := r.dropWords(); err != nil {
 		return err
 	}
+	if err := r.dropMergedHistory(); err != nil {
+		return err
+	}
 	if err := r.compact(); err != nil {
 		return err
 	}
@@ -346,7 +349,7 @@ func fate(tx *store.Tx, e store.Entry) (orphan, forgotten bool, err error) {
 	for i := range m.Ops {
 		op := &m.Ops[i]
 		rec, err := tx.Record(op.Entity, op.Record)
-		if err == nil && (rec == nil || rec.Deleted && len(rec.Cells) == 0) { // merged: what it had is the other one's
+		if err == nil && (rec == nil || rec.Merged()) { // merged: what it had is the other one's
 			rec, err = crm.Survivor(tx.Record, op.Entity, op.Record)
 		}
 		if err != nil {
@@ -392,6 +395,34 @@ func (r *Replica) dropWords() error {
 		return nil
 	}
 	return err
+}
+
+// dropMergedHistory drops the history of merged records whose survivor has left.
+func (r *Replica) dropMergedHistory() error {
+	err := r.base.Update(func(tx *store.Tx) error {
+		n, err := tx.ForgetMerged()
+		if n == 0 && err == nil {
+			return errNothing
+		}
+		return err
+	})
+	if errors.Is(err, errNothing) {
+		return nil
+	}
+	return err
+}
+
+// survivorsLeft notes that values have left if a record was merged into one that is not
+// here. The survivor may have come and gone within the batch, so that nothing else left.
+func (c *change) survivorsLeft(position) error {
+	for _, k := range c.merged {
+		kept, err := crm.Survivor(c.tx.Record, k.Entity, k.ID)
+		if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
+			return err
+		}
+		c.left = c.left || kept == nil
+	}
+	return nil
 }
 
 type editNumber struct {

@@ -76,6 +76,33 @@ func (tx *Tx) forget(k RecordKey, rev crm.Rev) error {
 	}
 }
 
+// ForgetMerged drops the history of merged records whose survivor is not in this file, and
+// returns how many had one. A tombstone stays behind when its survivor moves to another
+// territory, and its history has all values that the record had. ForgetMerged reads every
+// tombstone, and skips damaged records.
+func (tx *Tx) ForgetMerged() (int, error) {
+	b := tx.history()
+	if b == nil {
+		return 0, nil
+	}
+	n := 0
+	for c := newRowCursor(source{bucket: tx.top(bucketDead)}, keyRange{}, false); len(c.key) == keySize; c.next() {
+		k := recordKeyAt(c.key)
+		r, err := tx.Record(k.Entity, k.ID)
+		if err == nil && r != nil && r.Merged() && b.Get(historyKey(r.Stamp.Rev, k)) != nil {
+			var kept *crm.Record
+			if kept, err = crm.Survivor(tx.Record, k.Entity, k.ID); kept == nil && err == nil {
+				n++
+				err = tx.forget(k, r.Stamp.Rev)
+			}
+		}
+		if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
 // forgetLost drops the past of records to which no chain leads. It reads all keys.
 func (tx *Tx) forgetLost(lost map[RecordKey]bool) error {
 	return tx.dropHistory(func(key, _ []byte) (drop, more bool) {
