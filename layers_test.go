@@ -18,7 +18,7 @@ const module = "github.com/tradepost-crm/tradepost/"
 // layers lists the packages bottom up. A package may import only packages on
 // earlier lines; packages that share a line are strangers to each other.
 var layers = [][]string{
-	{"crm", "crm/decimal", "crm/clock", "meter", "monitor", "contactfile", "leak", "checkup", "packaging", "wan", "web"},
+	{"crm", "crm/decimal", "crm/clock", "meter", "monitor", "contactfile", "leak", "checkup", "packaging", "wan", "web", "test/testport"},
 	{"access", "discovery", "tracing", "insider", "seal", "egress", "placement", "crm/query", "crm/catalog", "crm/trade", "crm/match", "syncproto", "autopilot", "upgrade", "support"},
 	{"crm/report", "crm/sales", "crm/rule", "crm/design", "crm/sample", "privacy", "placement/orlib", "probe", "planfile", "mail", "mail/mailtest"},
 	{"store", "auth", "gossip", "audit", "vault", "backup"},

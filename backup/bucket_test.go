@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"crypto/rand"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
 func credentialsFile(t *testing.T, secret string) string {
@@ -25,11 +26,11 @@ func credentialsFile(t *testing.T, secret string) string {
 // startMinIO runs a server with one bucket until the test ends.
 func startMinIO(t *testing.T) Settings {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, l.Close())
-	dir, secret := t.TempDir(), rand.Text()
-	server := exec.CommandContext(t.Context(), "minio", "server", "--quiet", "--address", l.Addr().String(), filepath.Join(dir, "data"))
+	if testing.Short() {
+		t.Skip("end-to-end: needs MinIO")
+	}
+	addr, dir, secret := testport.Reserve(t), t.TempDir(), rand.Text()
+	server := exec.CommandContext(t.Context(), "minio", "server", "--quiet", "--address", addr, filepath.Join(dir, "data"))
 	server.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=tradepost", "MINIO_ROOT_PASSWORD=" + secret, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
 		"MINIO_CI_CD=on"} // small buffers, and any disk
 	var said bytes.Buffer
@@ -40,10 +41,10 @@ func startMinIO(t *testing.T) Settings {
 	ended := make(chan struct{})
 	go func() { server.Wait(); close(ended) }()
 	t.Cleanup(func() { <-ended })
-	at := Settings{Target: "s3://backups/crm/eu?endpoint=http://" + l.Addr().String(), CredentialsFile: credentialsFile(t, secret)}
+	at := Settings{Target: "s3://backups/crm/eu?endpoint=http://" + addr, CredentialsFile: credentialsFile(t, secret)}
 	target, err := Open(at, loopback)
 	must(t, err)
-	for limit := time.After(time.Minute); !takesWrites(l.Addr()); {
+	for limit := time.After(time.Minute); !takesWrites(addr); {
 		select {
 		case <-ended:
 			t.Skipf("the S3 server does not run here: %s", &said)
@@ -57,9 +58,9 @@ func startMinIO(t *testing.T) Settings {
 }
 
 // takesWrites asks without our client, so that a fault of ours is never a reason to skip.
-func takesWrites(server net.Addr) bool {
+func takesWrites(addr string) bool {
 	client := http.Client{Timeout: 5 * time.Second}
-	answer, err := client.Get("http://" + server.String() + "/minio/health/cluster")
+	answer, err := client.Get("http://" + addr + "/minio/health/cluster")
 	if err != nil {
 		return false
 	}

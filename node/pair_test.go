@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
 func must(tb testing.TB, err error) {
@@ -31,14 +31,6 @@ func must(tb testing.TB, err error) {
 }
 
 var quiet = Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"}
-
-func freeAddress(tb testing.TB) string {
-	tb.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(tb, err)
-	must(tb, l.Close())
-	return l.Addr().String()
-}
 
 // A running is a node that runs until stop.
 type running struct {
@@ -95,7 +87,7 @@ func settings(t *testing.T, dir string) Settings {
 	t.Helper()
 	s := DefaultSettings()
 	s.Dir = dir
-	s.Listen = Addresses{HTTP: freeAddress(t), Sync: freeAddress(t), Raft: freeAddress(t)}
+	s.Listen = Addresses{HTTP: testport.Reserve(t), Sync: testport.Reserve(t), Raft: testport.Reserve(t)}
 	return s
 }
 
@@ -137,6 +129,7 @@ func newPair(t *testing.T) (master, replica *running) {
 }
 
 func TestPair(t *testing.T) {
+	t.Parallel()
 	master, replica := newPair(t)
 	t.Run("Metrics", func(t *testing.T) {
 		lintMetrics(t, master, "tradepost_raft_is_leader", "tradepost_raft_commit_duration_seconds", "tradepost_replication_sessions", "tradepost_conflict_unresolved", "tradepost_store_size_bytes")

@@ -23,6 +23,7 @@ import (
 	"github.com/zitadel/oidc/v3/example/server/storage"
 
 	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
 func must(tb testing.TB, err error) {
@@ -56,7 +57,7 @@ func newNode(t *testing.T, issuer string) string {
 	must(t, os.WriteFile(secret, []byte("client secret\n"), 0o600))
 	s := node.DefaultSettings()
 	s.Dir = filepath.Join(t.TempDir(), "node")
-	s.Listen = node.Addresses{Sync: "127.0.0.1:0", Raft: freePort(t), HTTP: "127.0.0.1:0"}
+	s.Listen = node.Addresses{Sync: "127.0.0.1:0", Raft: testport.Reserve(t), HTTP: "127.0.0.1:0"}
 	s.Scrub.Every, s.RaftLog = 0, "memory"
 	s.EgressAllow = []string{"127.0.0.1"}
 	s.SignIn.OpenID = []node.OpenID{{Name: "test", Label: "Test", Issuer: issuer, ClientID: "tradepost", SecretFile: secret}}
@@ -193,12 +194,4 @@ func TestOpenID(t *testing.T) {
 	if resp.Request.URL.Query().Get("failed") == "" || forged.who(t) != "" {
 		t.Errorf("the answer to another question is taken: %s", resp.Request.URL)
 	}
-}
-
-// freePort returns an address that nobody listens at.
-func freePort(t *testing.T) string {
-	t.Helper()
-	s := httptest.NewServer(http.NotFoundHandler())
-	defer s.Close()
-	return s.Listener.Addr().String()
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
 func TestMain(m *testing.M) {
@@ -20,6 +20,9 @@ func TestMain(m *testing.M) {
 
 // TestScripts runs real nodes as processes.
 func TestScripts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: runs real processes")
+	}
 	data, err := filepath.Abs(shared)
 	must(t, err)
 	testscript.Run(t, testscript.Params{
@@ -27,24 +30,12 @@ func TestScripts(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("SHARED", data)
 			for _, name := range []string{"HTTP1", "SYNC1", "RAFT1", "HTTP2"} {
-				addr, err := freeAddress()
-				if err != nil {
-					return err
-				}
-				e.Setenv(name, addr)
+				e.Setenv(name, testport.Reserve(t))
 			}
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"ready": ready, "backup-settings": backupSettings},
 	})
-}
-
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
 }
 
 // ready waits until the node at an address can serve and holds an entity:
