@@ -13,7 +13,9 @@ import (
 
 // Whoever begins a cluster anew is told which masters live: those that its data
 // lists, and where that is lost those that the backup does.
-func TestAlone_NamesWhoAnswers(t *testing.T) {
+func TestAlone_NamesWhoAnswers(t *testing.T) { inVirtualTime(t, testAloneNamesWhoAnswers) }
+
+func testAloneNamesWhoAnswers(t *testing.T) {
 	s, backup := newStopped(t)
 	copied, wiped := s, s
 	copied.Dir, wiped.Dir = clone(t, s.Dir), clone(t, s.Dir)

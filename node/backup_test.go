@@ -30,6 +30,10 @@ func TestRoomForBackup(t *testing.T) {
 
 // The master's disk is lost whole. What is left is the target, the private key, and a branch.
 func TestBackup_BringsBackALostMaster(t *testing.T) {
+	inVirtualTime(t, testBackupBringsBackALostMaster)
+}
+
+func testBackupBringsBackALostMaster(t *testing.T) {
 	ctx := t.Context()
 	hq, branch := newPair(t)
 	key, err := age.GenerateX25519Identity()

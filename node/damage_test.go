@@ -44,7 +44,9 @@ func scrubAll(t *testing.T, step func(context.Context, []byte, int) ([]byte, int
 
 // A running branch mends a record that has rotted, over a real connection. The
 // master, whose own record has, stops and does not start on these files again.
-func TestPair_Damage(t *testing.T) {
+func TestPair_Damage(t *testing.T) { inVirtualTime(t, testPairDamage) }
+
+func testPairDamage(t *testing.T) {
 	master, replica := newPair(t)
 	replica.stop()
 	spoilAccount(t, filepath.Join(replica.set.Dir, "base.db"))
@@ -94,7 +96,9 @@ func TestPair_Damage(t *testing.T) {
 }
 
 // Findings say which part of the digest they concern.
-func TestCheckDir_NamesTheBucket(t *testing.T) {
+func TestCheckDir_NamesTheBucket(t *testing.T) { inVirtualTime(t, testCheckDirNamesTheBucket) }
+
+func testCheckDirNamesTheBucket(t *testing.T) {
 	_, replica := newPair(t)
 	replica.stop()
 	dir := clone(t, replica.set.Dir)

@@ -15,7 +15,9 @@ import (
 
 // TestRestore_ErasesAgain: who was erased after the backup is gone before the restored master
 // serves anybody; who was not is there.
-func TestRestore_ErasesAgain(t *testing.T) {
+func TestRestore_ErasesAgain(t *testing.T) { inVirtualTime(t, testRestoreErasesAgain) }
+
+func testRestoreErasesAgain(t *testing.T) {
 	s, _ := newStopped(t)
 	m, ctx := run(t, s), t.Context()
 	var made []string

@@ -52,6 +52,7 @@ func lineageIn(t *testing.T, path string) (l crm.Lineage) {
 // A restore or promotion ends after any of its steps. The same command finishes it
 // and says what it would have said; whoever starts the master finishes it too.
 func TestExchange_EndsAfterAnyStep(t *testing.T) {
+	t.Parallel()
 	s, backup := newStopped(t)
 	old := lineageIn(t, s.path("master.db"))
 	info, err := master.VerifyBackup(t.Context(), backup)
@@ -110,6 +111,10 @@ func TestExchange_EndsAfterAnyStep(t *testing.T) {
 // Until the new files are whole the old ones serve, and nothing of the new ones is
 // left when they do.
 func TestExchange_InterruptedBeforeItIsDecided(t *testing.T) {
+	inVirtualTime(t, testExchangeInterruptedBeforeItIsDecided)
+}
+
+func testExchangeInterruptedBeforeItIsDecided(t *testing.T) {
 	s, backup := newStopped(t)
 	old := lineageIn(t, s.path("master.db"))
 	info, err := master.VerifyBackup(t.Context(), backup)
@@ -129,7 +134,9 @@ func TestExchange_InterruptedBeforeItIsDecided(t *testing.T) {
 
 // While a master is restored nobody starts it, and while it is started nobody
 // restores it.
-func TestExchange_ExcludesServe(t *testing.T) {
+func TestExchange_ExcludesServe(t *testing.T) { inVirtualTime(t, testExchangeExcludesServe) }
+
+func testExchangeExcludesServe(t *testing.T) {
 	s, backup := newStopped(t)
 	release, err := claim("test", s.Dir)
 	must(t, err)
@@ -147,6 +154,9 @@ func TestExchange_ExcludesServe(t *testing.T) {
 
 // Root restores a master that another user runs: all files stay that user's.
 func TestExchange_LeavesFilesToTheirOwner(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: needs root")
+	}
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files to others")
 	}

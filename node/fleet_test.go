@@ -59,7 +59,9 @@ func TestFleet_Learn(t *testing.T) {
 
 // Who has a certificate of the cluster may still make up nodes, times and texts: none of them stays,
 // and none costs much.
-func TestFleet_Liar(t *testing.T) {
+func TestFleet_Liar(t *testing.T) { inVirtualTime(t, testFleetLiar) }
+
+func testFleetLiar(t *testing.T) {
 	said := func(text string) *bytes.Buffer {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b)
@@ -94,7 +96,9 @@ func TestFleet_Liar(t *testing.T) {
 }
 
 // Head office and a branch each show how the other is.
-func TestFleet_BothTell(t *testing.T) {
+func TestFleet_BothTell(t *testing.T) { inVirtualTime(t, testFleetBothTell) }
+
+func testFleetBothTell(t *testing.T) {
 	hq, lisbon := newPair(t)
 	for _, at := range []*running{hq, lisbon} {
 		eventually(t, func() error {

@@ -72,7 +72,9 @@ func TestGossipConfig(t *testing.T) {
 }
 
 // TestTendGossipKeys: there is a new key once all nodes know of such keys, and not before.
-func TestTendGossipKeys(t *testing.T) {
+func TestTendGossipKeys(t *testing.T) { inVirtualTime(t, testTendGossipKeys) }
+
+func testTendGossipKeys(t *testing.T) {
 	for protocol, want := range map[uint16]int{levelGossipKeys - 1: 0, levelGossipKeys: 1} {
 		s := settings(t, filepath.Join(t.TempDir(), "hq"))
 		s.Protocol = protocol

@@ -18,7 +18,9 @@ import (
 
 // TestLease: a branch takes what a master has signed and nothing else, and keeps it over a
 // restart without the masters.
-func TestLease(t *testing.T) {
+func TestLease(t *testing.T) { inVirtualTime(t, testLease) }
+
+func testLease(t *testing.T) {
 	master, replica := newPair(t)
 	open := func(l *lease) error {
 		if s := l.look(); !s.known || s.Standing != auth.Open || s.left.Hours() < 23 {
@@ -46,7 +48,7 @@ func TestLease(t *testing.T) {
 			return nil
 		})
 	}
-	put(strings.Replace(signed, `"number":1`, `"number":9`, 1), auth.CodeLeaseInvalid)
+	put(strings.Replace(signed, `"number":`, `"number":1`, 1), auth.CodeLeaseInvalid)
 	ca, err := auth.LoadCACert(master.set.Dir)
 	must(t, err)
 	signer, err := auth.LoadNode(master.set.Dir, ca, master.env.Now())
@@ -75,7 +77,9 @@ func refusedLeases(t *testing.T, dir, code string) (found []audit.Entry) {
 
 // Where the lease is over nobody writes, by whichever way, but the node notes what it has noticed;
 // what was saved before stays. People still come in, read and go, until nothing is shown either.
-func TestLease_Over(t *testing.T) {
+func TestLease_Over(t *testing.T) { inVirtualTime(t, testLeaseOver) }
+
+func testLeaseOver(t *testing.T) {
 	master, lisbon := newPair(t)
 	ctx := t.Context()
 	user, err := lisbon.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon"}, 0)

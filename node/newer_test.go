@@ -14,7 +14,9 @@ import (
 
 // A backup does not replace records that go on where it ends, unless these cannot
 // be trusted.
-func TestNoNewer(t *testing.T) {
+func TestNoNewer(t *testing.T) { inVirtualTime(t, testNoNewer) }
+
+func testNoNewer(t *testing.T) {
 	s, backup := newStopped(t)
 	must(t, NoNewer(s, backup))
 	m := run(t, s)

@@ -30,6 +30,7 @@ type servingPair struct {
 
 // TestDiscovery has steps that build on each other, for a cluster takes seconds to make.
 func TestDiscovery(t *testing.T) {
+	t.Parallel()
 	var p servingPair
 	p.master, p.branch = newPair(t)
 	var err error

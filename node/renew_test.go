@@ -10,7 +10,9 @@ import (
 )
 
 // Nodes get new certificates without a person, and one that was removed gets none.
-func TestRenew(t *testing.T) {
+func TestRenew(t *testing.T) { inVirtualTime(t, testRenew) }
+
+func testRenew(t *testing.T) {
 	master, replica := newPair(t)
 	for _, n := range []*running{master, replica} {
 		before := n.cert.Ends()

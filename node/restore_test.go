@@ -100,7 +100,9 @@ func numbered(t *testing.T, m *running, name string) map[string]string {
 // What was numbered after the backup is lost, but the numbers are out: on paper, in
 // certificates, in what branches hold. None is given again, also not after a second
 // restore from the same backup.
-func TestRestore_GivesNoNumberAgain(t *testing.T) {
+func TestRestore_GivesNoNumberAgain(t *testing.T) { inVirtualTime(t, testRestoreGivesNoNumberAgain) }
+
+func testRestoreGivesNoNumberAgain(t *testing.T) {
 	s, backup := newStopped(t)
 	given := map[string]bool{}
 	for _, name := range []string{"lost", "lost-as-well", "kept"} {
@@ -119,7 +121,9 @@ func TestRestore_GivesNoNumberAgain(t *testing.T) {
 
 // A join token that was open when the backup was taken may have let a node join
 // since: it lets none join any more. Nor does one that was made later.
-func TestRestore_LeavesNoTokenOpen(t *testing.T) {
+func TestRestore_LeavesNoTokenOpen(t *testing.T) { inVirtualTime(t, testRestoreLeavesNoTokenOpen) }
+
+func testRestoreLeavesNoTokenOpen(t *testing.T) {
 	s, _ := newStopped(t)
 	m := run(t, s)
 	var tokens []string

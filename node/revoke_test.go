@@ -13,7 +13,9 @@ import (
 
 // TestRevocation: what head office takes away is gone at a branch in session within seconds. It
 // prints how long that took since the masters had decided it.
-func TestRevocation(t *testing.T) {
+func TestRevocation(t *testing.T) { inVirtualTime(t, testRevocation) }
+
+func testRevocation(t *testing.T) {
 	master, replica := newPair(t)
 	ctx := t.Context()
 	user, err := master.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon"}, 0)

@@ -36,7 +36,9 @@ const surname = "Xylandersson"
 // TestSealed tells the story of private numbers that are entered at a branch, also offline, and
 // imported, exported, backed up, moved and searched. No file of any node has them afterwards; who
 // may reveal them does; and once a person is erased nobody's keys open hers.
-func TestSealed(t *testing.T) {
+func TestSealed(t *testing.T) { inVirtualTime(t, testSealed) }
+
+func testSealed(t *testing.T) {
 	logs := keepLog(t)
 	master, branch := newPair(t)
 	ctx := t.Context()

@@ -15,7 +15,9 @@ import (
 
 // A password that was set at head office lets somebody in at a branch. Signed out at head
 // office, he is out there, and so is his token of before.
-func TestSignIn_AcrossNodes(t *testing.T) {
+func TestSignIn_AcrossNodes(t *testing.T) { inVirtualTime(t, testSignInAcrossNodes) }
+
+func testSignInAcrossNodes(t *testing.T) {
 	hq, lisbon := newPair(t)
 	ctx := t.Context()
 	made, err := hq.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
@@ -70,7 +72,9 @@ func TestSignIn_AcrossNodes(t *testing.T) {
 }
 
 // Who gets the e-mail address of somebody who has left does not get his tokens with it.
-func TestSignIn_AddressOfBefore(t *testing.T) {
+func TestSignIn_AddressOfBefore(t *testing.T) { inVirtualTime(t, testSignInAddressOfBefore) }
+
+func testSignInAddressOfBefore(t *testing.T) {
 	s := settings(t, filepath.Join(t.TempDir(), "hq"))
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, quiet)
 	must(t, err)

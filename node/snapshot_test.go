@@ -14,6 +14,10 @@ import (
 // What bears a backup's name is a backup: nothing is left of one that could not
 // be written whole, and one that is there is not replaced.
 func TestSaveBackup_KeepsNothingHalfDone(t *testing.T) {
+	inVirtualTime(t, testSaveBackupKeepsNothingHalfDone)
+}
+
+func testSaveBackupKeepsNothingHalfDone(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "b.db")
 	for name, c := range map[string]struct {

@@ -32,6 +32,9 @@ type disk struct {
 // newDisk mounts a file system that can encrypt.
 func newDisk(t *testing.T) disk {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("end-to-end: mounts a file system")
+	}
 	if os.Geteuid() != 0 {
 		t.Skip("only root mounts a file system of its own")
 	}

@@ -38,6 +38,7 @@ func writeWebCert(t *testing.T, dir string, serial int64) *x509.CertPool {
 }
 
 func TestWeb(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	roots := writeWebCert(t, dir, 1)
 	s := settings(t, filepath.Join(dir, "hq"))
