@@ -39,13 +39,21 @@ const maxHashes = 2
 
 // Passwords hashes passwords and checks them, few at a time.
 type Passwords struct {
-	slots chan struct{}
-	none  func() string // hash of a password that nobody has
+	memory, time uint32 // cost of a new hash
+	slots        chan struct{}
+	none         func() string // hash of a password that nobody has
 }
 
 // NewPasswords returns a Passwords, which may be used by several goroutines at once.
-func NewPasswords() *Passwords {
-	return &Passwords{slots: make(chan struct{}, maxHashes), none: sync.OnceValue(func() string { return hashPassword(rand.Text(), argonMemory, argonTime) })}
+func NewPasswords() *Passwords { return newPasswords(argonMemory, argonTime) }
+
+// InsecureTestPasswords returns a Passwords whose hashes cost almost nothing (128 KiB, one
+// pass), for tests that sign in many times.
+func InsecureTestPasswords() *Passwords { return newPasswords(128, 1) }
+
+func newPasswords(memory, time uint32) *Passwords {
+	return &Passwords{memory: memory, time: time, slots: make(chan struct{}, maxHashes),
+		none: sync.OnceValue(func() string { return hashPassword(rand.Text(), memory, time) })}
 }
 
 // Hash returns what a password can be checked with:
@@ -54,7 +62,7 @@ func NewPasswords() *Passwords {
 //
 // It waits until ctx ends if too many are being hashed.
 func (p *Passwords) Hash(ctx context.Context, password string) (hash string, err error) {
-	err = p.work(ctx, func() { hash = hashPassword(password, argonMemory, argonTime) })
+	err = p.work(ctx, func() { hash = hashPassword(password, p.memory, p.time) })
 	return hash, err
 }
 
@@ -70,7 +78,7 @@ func (p *Passwords) Check(ctx context.Context, password, hash string) (ok, weak 
 		return false, false, err
 	}
 	err = p.work(ctx, func() { ok = subtle.ConstantTimeCompare(h.of(password), h.key) == 1 })
-	return ok && known, h.memory < argonMemory || h.time < argonTime, err
+	return ok && known, h.memory < p.memory || h.time < p.time, err
 }
 
 func (p *Passwords) work(ctx context.Context, fn func()) error {

@@ -25,7 +25,7 @@ func (m *matrix) openPortal(t *testing.T) *auth.CustomerKeys {
 	sessions, err := auth.LoadSessions(dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
 	cfg, keys := m.server.cfg, &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}
-	cfg.Portal = signin.NewPortal(signin.PortalConfig{Node: m.desk, Sessions: sessions, Keys: keys, Now: m.clock})
+	cfg.Portal = signin.NewPortal(signin.PortalConfig{Node: m.desk, Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: m.clock})
 	cfg.Registry = prometheus.NewRegistry()
 	m.server, err = New(cfg)
 	must(t, err)

@@ -65,7 +65,7 @@ func (d *door) open(t *testing.T) {
 	if d.log != nil {
 		node = Witnessed{Node: d.desk, Log: d.log, Now: d.clock}
 	}
-	cfg.Gate = signin.New(signin.Config{Node: node, Sessions: sessions, Domain: d.domain, Now: d.clock})
+	cfg.Gate = signin.New(signin.Config{Node: node, Sessions: sessions, Domain: d.domain, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
 	cfg.Authenticate = func(h string) (string, error) {
 		actor, ok := strings.CutPrefix(h, "Bearer ")
 		if !ok {

@@ -36,8 +36,9 @@ type Config struct {
 	Domain    string      // parent domain of all nodes, for which passkeys are made; "": that by which this one is asked
 	Providers []*Provider // of OpenID
 
-	Registry *prometheus.Registry // nil: nothing is counted
-	Now      func() time.Time
+	Passwords *auth.Passwords      // nil: auth.NewPasswords()
+	Registry  *prometheus.Registry // nil: nothing is counted
+	Now       func() time.Time
 }
 
 // A Gate is the way into one node.
@@ -55,7 +56,7 @@ type Gate struct {
 
 // New returns a Gate.
 func New(cfg Config) *Gate {
-	g := &Gate{cfg: cfg, passwords: auth.NewPasswords(), used: map[crm.RecordID]int64{},
+	g := &Gate{cfg: cfg, passwords: cmp.Or(cfg.Passwords, auth.NewPasswords()), used: map[crm.RecordID]int64{},
 		tries:     meter.Counters("sign_ins_total", "Tries to sign in or to confirm who one is.", "way", "outcome"),
 		addresses: auth.Throttle{Burst: 30, Every: 10 * time.Second},
 		accounts:  auth.Throttle{Burst: 5, Every: 15 * time.Second},

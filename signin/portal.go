@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"maps"
@@ -30,8 +31,9 @@ type PortalConfig struct {
 	Sessions *auth.Sessions // of customers alone
 	Keys     *auth.CustomerKeys
 
-	Registry *prometheus.Registry // nil: nothing is counted
-	Now      func() time.Time
+	Passwords *auth.Passwords      // nil: auth.NewPasswords()
+	Registry  *prometheus.Registry // nil: nothing is counted
+	Now       func() time.Time
 }
 
 // A Portal is the way for customers into one node. A customer is a contact that may use it. His sessions
@@ -46,7 +48,7 @@ type Portal struct {
 
 // NewPortal returns a Portal.
 func NewPortal(cfg PortalConfig) *Portal {
-	p := &Portal{cfg: cfg, passwords: auth.NewPasswords(),
+	p := &Portal{cfg: cfg, passwords: cmp.Or(cfg.Passwords, auth.NewPasswords()),
 		tries:     meter.Counters("portal_sign_ins_total", "Tries of customers to sign in.", "way", "outcome"),
 		addresses: auth.Throttle{Burst: 30, Every: 10 * time.Second},
 		accounts:  auth.Throttle{Burst: 5, Every: 15 * time.Second},

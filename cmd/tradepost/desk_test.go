@@ -112,7 +112,7 @@ func (d *desk) serve() {
 	must(d.tb, err)
 	must(d.tb, keys.Grow())
 	s, err := httpapi.New(httpapi.Config{
-		Jobs: work, Tokens: tokens, Gate: signin.New(signin.Config{Node: d, Sessions: sessions, Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
+		Jobs: work, Tokens: tokens, Gate: signin.New(signin.Config{Node: d, Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
 		Node: d, Self: deskNode, Role: "replica", Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), Now: d.clock,
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (any, error) {
