@@ -80,7 +80,7 @@ func (r *Crash) proveOutbox(ctx context.Context, p *Post, v *Verdict) error {
 			made += int(c.tally.Done)
 		}
 	}
-	told, err := announced(ctx, c, s.Node, r.before[p])
+	told, err := announced(ctx, c, s.Node, r.before[p], s.Seq)
 	if err != nil {
 		return err
 	}
@@ -90,8 +90,9 @@ func (r *Crash) proveOutbox(ctx context.Context, p *Post, v *Verdict) error {
 	return ctx.Err()
 }
 
-// announced counts the edits behind a number by which the node told of itself.
-func announced(ctx context.Context, c *httpapi.Client, n crm.NodeID, behind crm.Seq) (int, error) {
+// announced counts the edits in (after, last] that the node made to its own record. It makes
+// them in the background, so there may be newer ones than the last that the caller has seen.
+func announced(ctx context.Context, c *httpapi.Client, n crm.NodeID, after, last crm.Seq) (int, error) {
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return 0, err
@@ -103,7 +104,7 @@ func announced(ctx context.Context, c *httpapi.Client, n crm.NodeID, behind crm.
 	past, err := c.History(ctx, "node", nodes[i].ID)
 	edits := map[crm.Seq]bool{}
 	for _, s := range past.Items {
-		if s.Node == n && s.Seq > behind {
+		if s.Node == n && after < s.Seq && s.Seq <= last {
 			edits[s.Seq] = true
 		}
 	}
