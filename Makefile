@@ -1,16 +1,32 @@
-# Go 1.26 and Node.js 20.19 with npm are needed. `make demo` runs a cluster on this machine; `make test` is what CI runs.
+# Go 1.26 and Node.js 20.19 with npm are needed. `make demo` runs a cluster on this machine. README.md describes the test tiers.
 GO      ?= go
 TOOL     = $(GO) tool -modfile=tools/go.mod
 PACKAGES = ./...
 FUZZTIME ?= 10s
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 
-.PHONY: all build packages image web demo test test-web screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
+# The binary and the tests are compiled with the same settings, so they share the build cache.
+export GOFLAGS += -trimpath
+export CGO_ENABLED = 0
+
+# Tests create many short-lived clusters, so less frequent garbage collection saves time. `make vet` runs vet.
+GOTEST = GOGC=400 $(GO) test -vet=off
+# Every build tag in the repository, for vet and staticcheck.
+TAGS = grafana
+# Packages with tests that need real processes, root or other programs.
+E2E_PACKAGES = ./processtest ./lossyfs ./backup ./monitor ./node ./httpapi ./cmd/tradepost
+E2E_PROGRAMS = chromium prometheus promtool minio nft ip tc
+# Packages whose goroutines share state.
+RACE_PACKAGES = ./master ./replica ./session ./gossip ./jobs ./audit ./node
+# End-to-end tests run this binary instead of building their own.
+WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
+
+.PHONY: all build packages image web demo test test-smoke test-e2e test-all test-web e2e-programs screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
 
 all: check test
 
 build: web
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
+	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
 
 # A deb and an rpm in dist/; GOARCH=arm64 for another processor. Without a tag, versions rise with the commits.
 NFPM ?= env -u GOARCH $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
@@ -43,19 +59,47 @@ web/dist/index.html: web/node_modules/.package-lock.json $(shell find web/src we
 demo: build
 	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
 
-# Tests make many small clusters that live for seconds: collecting garbage less often saves time.
+# The fast tier. A test that is slow, measures wall-clock time, or needs more than Go skips itself under -short.
 test: web
-	GOGC=400 $(GO) test -vet=off -timeout 25m $(PACKAGES) # make vet looks at them
-	cd openidtest && $(GO) test ./...
+	$(GOTEST) -short $(PACKAGES)
 	cd web && npm test
 
-# Only the browser app, in Chromium and before a cluster of its own.
-test-web: web
+# The end-to-end selection that CI runs: one kill test, 20 simulator seeds and three browser flows.
+test-smoke: build
+	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./processtest
+	$(GOTEST) -count 1 -run '^TestSeeds$$' ./sim -seed 1 -seeds 20
+	cd web && $(WITH_BINARY) npm run test:browser -- --tags-filter smoke
+
+test-e2e: e2e-programs test-web
+	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 30m $(E2E_PACKAGES)
+	cd openidtest && $(GOTEST) -count 1 ./...
+
+# Every test. The packages that test-e2e leaves out include the mutants. Each commit gets its own simulator seeds.
+test-all: test-e2e
 	cd web && npm test
+	$(GOTEST) -timeout 45m $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
+	$(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300
+	$(MAKE) race
+
+# The browser tests: Chromium against a cluster of their own.
+test-web: build
+	cd web && $(WITH_BINARY) npm run test:browser
+
+# Tests skip themselves when their program is missing, so check first: a green run must mean that they ran.
+e2e-programs:
+	@missing=$$(for p in $(E2E_PROGRAMS); do command -v $$p >/dev/null || printf ' %s' $$p; done); \
+	if [ -n "$$missing" ]; then \
+	  echo "The end-to-end tests need programs that are not on the PATH:$$missing"; \
+	  echo "  Debian: apt-get install chromium chromium-headless-shell prometheus nftables iproute2"; \
+	  echo "  MinIO:  the conda-forge package minio-server"; \
+	  echo "To skip the tests that need them, add E2E_PROGRAMS=chromium to the make command."; \
+	  exit 1; \
+	fi
+	@[ "$$(id -u)" = 0 ] || echo "Not running as root: tests that mount disks or create network namespaces will be skipped."
 
 # Pictures of every main page, desktop and phone, light and dark, in web/screenshots.
-screenshots: web
-	cd web && SCREENSHOTS=screenshots npm test -- test/pages.test.ts
+screenshots: build
+	cd web && SCREENSHOTS=screenshots $(WITH_BINARY) npm run test:browser -- test/pages.test.ts
 
 # What docs/security.md promises, shown: sealed numbers that are on no disk, an erasure, rights by
 # every way and a leak that was put in, and a witness that was changed.
@@ -72,24 +116,25 @@ format:
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "not formatted (run: gofmt -w .):"; echo "$$out"; exit 1; fi
 
 vet:
-	$(GO) vet $(PACKAGES)
+	$(GO) vet -tags $(TAGS) $(PACKAGES)
 
 lint:
-	$(TOOL) staticcheck $(PACKAGES)
+	$(TOOL) staticcheck -tags $(TAGS) $(PACKAGES)
 
 layers:
-	$(GO) test -run 'TestLayers|TestPackageDocs' .
+	$(GOTEST) -run 'TestLayers|TestPackageDocs' .
 
 # The generated dashboards against Grafana's schemas.
 dashboards:
-	$(GO) test -tags grafana -run TestDashboards_Schema ./monitor
+	$(GOTEST) -tags grafana -run TestDashboards_Schema ./monitor
 
+# The race detector needs cgo, and so a C compiler.
 race:
-	$(GO) test -race -timeout 40m $(PACKAGES)
+	CGO_ENABLED=1 $(GOTEST) -race -short -timeout 30m $(RACE_PACKAGES)
 
-# Every bug that is put in on purpose must be noticed; make test tries one of each package.
+# Every bug that is put in on purpose must be noticed.
 mutants:
-	$(GO) test -count 1 -timeout 1h -v -run TestMutants ./mutanttest -all
+	$(GOTEST) -count 1 -timeout 1h -v -run TestMutants ./mutanttest
 
 # Every fuzz target of every package, FUZZTIME each.
 fuzz:
@@ -100,10 +145,9 @@ fuzz:
 	done
 
 # make sim SEED=n SEEDS=k   histories of whole clusters in one goroutine, and 20 (HISTORIES) of whole nodes in virtual time
-# A world is small and lives for a second: collecting garbage less often saves a fifth of the time.
 sim:
-	GOGC=400 $(GO) test -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
-	GOGC=400 $(GO) test -count 1 -timeout 3h -run 'TestScripts|TestHistories' ./clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
+	$(GOTEST) -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
+	$(GOTEST) -count 1 -timeout 3h -run TestHistories ./clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
 
 bench:
 	cd bench && $(GO) run . $(BENCHFLAGS)

@@ -28,13 +28,23 @@ func inBubble(t *testing.T, play func(t *testing.T, ctx context.Context)) {
 	})
 }
 
+// shortScripts are the scripts that also run under -short. Each script starts a whole cluster.
+var shortScripts = []string{"account-move-territory", "crash-restart-offline", "master-failover-unknown-outcome", "order-to-cash-offline", "same-field-conflict-and-resolve"}
+
 func TestScripts(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("scripts: %v, %v", paths, err)
 	}
+	if testing.Short() {
+		paths = nil
+		for _, name := range shortScripts {
+			paths = append(paths, filepath.Join("testdata", name+".txt"))
+		}
+	}
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
+			t.Parallel()
 			want, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
@@ -60,6 +70,9 @@ func TestScripts(t *testing.T) {
 }
 
 func TestHistories(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: make sim runs these")
+	}
 	for i := range *seeds {
 		n := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {

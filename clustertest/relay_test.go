@@ -28,6 +28,9 @@ type theatre struct {
 
 // onStage plays in a world of its own.
 func onStage(t *testing.T, play func(theatre)) {
+	if testing.Short() {
+		t.Skip("slow: starts a whole cluster")
+	}
 	dir := t.TempDir()
 	inBubble(t, func(t *testing.T, ctx context.Context) {
 		w := newWorld(dir, 1)

@@ -32,6 +32,9 @@ func TestAppendRecord_ManyAuthors(t *testing.T) {
 	if err != nil || !bytes.Equal(AppendRecord(nil, back), raw) || back.Cells[0].Elems[3] != record(1000).Cells[0].Elems[3] {
 		t.Errorf("it does not come back: %v", err)
 	}
+	if testing.Short() {
+		return // the rest measures wall-clock time
+	}
 	few, many := record(1000), record(4000)
 	small, large := took(few), took(many)
 	for tries := 0; large > 10*small; tries++ { // others may use the machine

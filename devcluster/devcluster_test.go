@@ -74,6 +74,9 @@ func (s *script) Write(p []byte) (int, error) {
 
 // The nodes that Run introduces answer on this machine, and end with it.
 func TestRun_RealTime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("has a wall-clock limit")
+	}
 	dir := t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -37,6 +37,9 @@ type move struct {
 }
 
 func playMove(t *testing.T, pause time.Duration, play func(*move)) {
+	if testing.Short() {
+		t.Skip("slow: runs a whole cluster under load")
+	}
 	o := Options{Cities: []string{"Madrid"}, Accounts: 3, Virtual: true, Dir: t.TempDir()}
 	if _, err := os.Stat(cityMatrix); err == nil {
 		o.WAN = cityMatrix

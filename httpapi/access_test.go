@@ -435,6 +435,9 @@ func raw(v any) json.RawMessage {
 
 // Every way to a field agrees with the records of the rights on who sees and who edits it.
 func TestRights_EveryChannelAgrees(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	m := newMatrix(t)
 	m.run("manager", "sales", "service", "billing", "shipping", "auditor", "data_protection")
 	m.program = true

@@ -23,6 +23,9 @@ type browser struct {
 // newBrowser starts Chromium with a page. Names under tradepost.example lead to this machine.
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("end-to-end: needs Chromium")
+	}
 	path, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("there is no chromium on the PATH: ", err)

@@ -18,6 +18,9 @@ var cuts = flag.Int("cuts", 8, "how often to cut the power below bbolt and the r
 // mount skips a test where nothing can be mounted.
 func mount(t *testing.T, cfg Config) (*FS, string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("end-to-end: mounts a file system")
+	}
 	dir := t.TempDir()
 	f, err := Mount(context.WithoutCancel(t.Context()), dir, cfg) // files are closed before it
 	if errors.Is(err, ErrUnavailable) {
@@ -235,6 +238,9 @@ func TestFS_Flip(t *testing.T) {
 
 // TestFS_CloseNamesTheCause: a file system in use is not unmounted silently.
 func TestFS_CloseNamesTheCause(t *testing.T) {
+	if testing.Short() {
+		t.Skip("end-to-end: mounts a file system")
+	}
 	dir := t.TempDir()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -16,6 +16,14 @@ var (
 	seeds = flags.Int("seeds", 12, "how many runs with faults there are")
 )
 
+// seedCount is -seeds, but at most 2 under -short.
+func seedCount() int {
+	if testing.Short() {
+		return min(*seeds, 2)
+	}
+	return *seeds
+}
+
 // TestFaults_MastersAgreeAfterThem runs three masters through a random history
 // of faults: cuts, one-way cuts, connections that break in the middle of a call,
 // fall silent or are slow, disks that hang and fail, crashes with and without
@@ -23,7 +31,7 @@ var (
 // write. Afterwards every master holds what was acknowledged, once, and the
 // same. No master may have taken its sound files for damaged.
 func TestFaults_MastersAgreeAfterThem(t *testing.T) {
-	for i := range *seeds {
+	for i := range seedCount() {
 		n := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { faultyRun(t, n) })
@@ -68,7 +76,7 @@ func faultyRun(t *testing.T, n uint64) {
 // and they hold all that was acknowledged.
 func TestFaults_DamageStaysWhereItIs(t *testing.T) {
 	noticed := 0
-	for i := range *seeds {
+	for i := range seedCount() {
 		n := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -81,8 +89,8 @@ func TestFaults_DamageStaysWhereItIs(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d of %d were noticed", noticed, *seeds)
-	if noticed == 0 && *seeds >= 10 {
+	t.Logf("%d of %d were noticed", noticed, seedCount())
+	if noticed == 0 && seedCount() >= 10 {
 		t.Error("no damage was noticed")
 	}
 }

@@ -63,6 +63,9 @@ func (c ruleCase) test(fires bool) object {
 
 func need(t *testing.T, program string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("end-to-end: needs Prometheus")
+	}
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skipf("%s is not installed; Debian has it in the package prometheus", program)
 	}

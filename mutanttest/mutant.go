@@ -66,7 +66,8 @@ func (m Mutant) Run(ctx context.Context, root, dir string) (v Verdict, output st
 	}
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "GOFLAGS=-overlay="+overlay) // holds for what the test itself builds, too
+	// GOFLAGS also applies to a binary that the test builds. A prebuilt one would not contain the mutant.
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "TRADEPOST_TEST_BINARY=")
 	out, err := cmd.CombinedOutput()
 	v, err = m.judge(out, err)
 	return v, string(out), err

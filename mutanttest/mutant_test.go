@@ -2,7 +2,6 @@ package mutanttest
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,17 +19,12 @@ func root(t *testing.T) string {
 	return dir
 }
 
-// all is for who changes how edits are kept, and before a release: each mutant is a build.
-var all = flag.Bool("all", false, "try every mutant, not the first of each package")
-
 // TestMutants prints a line a mutant: the table of docs/reliability.md.
 func TestMutants(t *testing.T) {
-	tried := map[string]bool{}
+	if testing.Short() {
+		t.Skip("slow: each mutant is a build")
+	}
 	for _, m := range Mutants {
-		if tried[m.Package] && !*all {
-			continue
-		}
-		tried[m.Package] = true
 		t.Run(strings.ReplaceAll(m.Name, " ", "_"), func(t *testing.T) {
 			start := time.Now()
 			v, out, err := m.Run(t.Context(), root(t), t.TempDir())

@@ -69,6 +69,9 @@ func (s *storm) openIn(ctx context.Context, wg *sync.WaitGroup, n int, dir strin
 // to wait, every edit is acknowledged at once where it is made, and when the disk
 // has recovered all is decided, once.
 func TestBackPressure(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const branches, offline, edits, size = 24, 128, 158, 8 << 10 // the first 128 are 24 MiB, and the node holds 16
 	synctest.Test(t, func(t *testing.T) {
 		var disk slowDisk

@@ -206,6 +206,9 @@ var stormSize = flag.Int("storm", 60, "how many replicas come back at once in Te
 // catch up; what is held for them is bounded; a replica in session sees what is
 // decided meanwhile.
 func TestStorm(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures wall-clock time")
+	}
 	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the bound on the heap is for a node's own setting
 	const accounts = 2000
 	replicas := *stormSize

@@ -21,6 +21,9 @@ var (
 // TestSeeds plays histories and prints what they came to. A failing one is
 // shortened and written to a file, which can be put into testdata/seeds.
 func TestSeeds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: make sim runs these")
+	}
 	tpl := mustTemplate(t)
 	var o Options
 	if *events {

@@ -12,6 +12,9 @@ import (
 // starts. To settle them takes a small multiple of what it took to append them, and
 // not the square of their number.
 func TestSettle_ManyAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures wall-clock time")
+	}
 	j, err := OpenJournal(filepath.Join(t.TempDir(), "journal.db"), Options{NoSync: true})
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,9 @@ import (
 
 // In real time a ping takes its round trip, and not much more.
 func TestRealTime_RoundTrip(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures wall-clock time")
+	}
 	n := New(Config{Matrix: wan.Uniform(20*ms, "oslo", "pune")})
 	defer n.Close()
 	client, server := connected(t, n)

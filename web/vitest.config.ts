@@ -6,6 +6,7 @@ const withoutBrowser = ["test/size.test.ts", "test/texts.test.ts"];
 export default defineConfig({
   test: {
     maxWorkers: 3, // they wait for the cluster and the browser most of the time
+    tags: [{ name: "smoke", description: "The browser flows that CI runs." }],
     projects: [
       { plugins: [gazetteer], test: { name: "unit", include: ["src/**/*.test.ts", ...withoutBrowser] } },
       {

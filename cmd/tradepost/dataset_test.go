@@ -22,6 +22,9 @@ const shared = "../../../shared/data"
 // dataset copies a data set to a place where an import may leave its files.
 func dataset(t *testing.T, name string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: imports a whole data set")
+	}
 	from, to := filepath.Join(shared, name), t.TempDir()
 	if _, err := os.Stat(from); err != nil {
 		t.Skipf("the data set %s is not beside the repository", name)

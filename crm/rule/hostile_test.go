@@ -26,7 +26,7 @@ func TestCompile_Hostile(t *testing.T) {
 		if err == nil {
 			_, err = x.Value(sample())
 		}
-		if took := time.Since(began); took > 5*time.Second || err != nil && crm.CodeOf(err) == crm.CodeInternal {
+		if took := time.Since(began); !testing.Short() && took > 5*time.Second || err != nil && crm.CodeOf(err) == crm.CodeInternal {
 			t.Errorf("%s: %v after %s", name, err, took)
 		}
 	}
@@ -52,7 +52,7 @@ func TestExpr_LongRecords(t *testing.T) {
 		}
 		began := time.Now()
 		v, err := x.Value(Records{Now: r, Was: r})
-		if took := time.Since(began); took > time.Second || err != want || err == nil && !v.Bool() {
+		if took := time.Since(began); !testing.Short() && took > time.Second || err != want || err == nil && !v.Bool() {
 			t.Errorf("%.60s: %v, %v after %s", text, v, err, took)
 		}
 	}

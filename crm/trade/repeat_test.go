@@ -28,6 +28,9 @@ func TestFollowing(t *testing.T) {
 			t.Errorf("due on %s, %s: %s, %v, want %s", c[0], c[1], got, ok, c[2])
 		}
 	}
+	if testing.Short() {
+		return // the rest measures wall-clock time
+	}
 	began := time.Now()
 	for range crm.MaxOps {
 		following(crm.DateValue(day("1001-01-01")), "daily", now)

@@ -7,7 +7,9 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-const program = fileURLToPath(new URL("../node_modules/.cache/tradepost", import.meta.url));
+// The Makefile builds one binary for all end-to-end tests and names it here.
+const prebuilt = process.env.TRADEPOST_TEST_BINARY;
+const program = prebuilt || fileURLToPath(new URL("../node_modules/.cache/tradepost", import.meta.url));
 
 // password is everybody's here.
 export const password = "correct horse battery staple";
@@ -62,9 +64,9 @@ export class Cluster {
   }
 }
 
-// build makes the program with the app that is in dist.
+// build makes the program with the app that is in dist, unless it is prebuilt.
 export async function build(): Promise<void> {
-  await promisify(execFile)("go", ["build", "-o", program, "../cmd/tradepost"]);
+  if (!prebuilt) await promisify(execFile)("go", ["build", "-o", program, "../cmd/tradepost"]);
 }
 
 // start returns when every node serves, with how to stop them.

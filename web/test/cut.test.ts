@@ -4,7 +4,7 @@ import { barriers, test } from "./browser";
 // Other tests run meanwhile: only those of this file cut a branch off, and it is this one.
 const away = "lagos";
 
-test("a value that lost a conflict comes back in one click", async ({ cluster, open }) => {
+test("a value that lost a conflict comes back in one click", { tags: ["smoke"] }, async ({ cluster, open }) => {
   const [here, there] = ["sydney", away];
   const id = crypto.randomUUID();
   const phone = async (at: string) => {

@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { barriers, test } from "./browser";
 import { password } from "./cluster";
 
-test("an edit is saved everywhere, and taken back", async ({ cluster, open }) => {
+test("an edit is saved everywhere, and taken back", { tags: ["smoke"] }, async ({ cluster, open }) => {
   const page = await open("sydney");
   const id = crypto.randomUUID();
   await cluster.run(

@@ -33,7 +33,7 @@ test("from the lead to the deal that is won", async ({ cluster, open }) => {
     .toBe("Closed Won");
 });
 
-test("from a quote that is typed by keyboard to the money", async ({ cluster, open }) => {
+test("from a quote that is typed by keyboard to the money", { tags: ["smoke"] }, async ({ cluster, open }) => {
   const account = crypto.randomUUID();
   const customer = {
     id: account,
