@@ -95,6 +95,9 @@ func TestTail_CountsFromTheDecision(t *testing.T) {
 // After an outage the journal holds all that was edited meanwhile. When a backup of the
 // masters covers that, the file gets small again, also where nothing is ever purged.
 func TestTail_TheJournalShrinksAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
 		b := start(t, m, t.TempDir())

@@ -19,6 +19,9 @@ import (
 // A branch whose base is gone gets it anew, however many of its edits were not
 // plainly accepted: what became of each comes with its sentence, in every version.
 func TestOutcomes_MoreThanAFrameHolds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, version := range []uint16{1, syncproto.MaxVersion} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			w := newWorld(t)

@@ -642,6 +642,9 @@ func TestTree_ARelayMissedARecord(t *testing.T) {
 // A relay that was filled lately sends a territory whole. Wherever that breaks off,
 // a master, which needs not, goes on, and nothing looks damaged on the way.
 func TestTree_AMasterGoesOnForARelay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for lasts := 1; ; lasts++ {
 		w, lisbon := newLateRelay(t)
 		w.must(lisbon.connect(w.peers["porto"]))
@@ -889,6 +892,9 @@ func TestTree_ARelayThatWasNotOne(t *testing.T) {
 
 // Many outcomes come in parts, and none is lost.
 func TestTree_ManyOutcomes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	w := newTree(t, 1)
 	faro := w.peers["faro"]
 	w.must(faro.connect(nil))
@@ -1018,6 +1024,9 @@ func TestTree_TrimsOnEveryLevel(t *testing.T) {
 // Whatever is edited, moved, deleted, granted and trimmed, and whoever serves
 // whom meanwhile, no batch is ever found to differ, and all end up equal.
 func TestTree_AnyOrder(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range byte(6) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { anyOrder(t, seed) })
 	}
