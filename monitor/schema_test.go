@@ -25,6 +25,7 @@ func TestDashboards_Schema(t *testing.T) {
 	plugins.RegisterPanelcfgVariant(statpanel.VariantConfig())
 	plugins.RegisterPanelcfgVariant(tablepanel.VariantConfig())
 	validate := func(text []byte) error {
+		//lint:ignore SA1019 The dashboards use this version of the schema.
 		var d dashboard.Dashboard
 		if err := d.UnmarshalJSONStrict(text); err != nil && err.Error() != "" { // its success is an empty list of errors
 			return err
