@@ -32,7 +32,7 @@ func newOffice(tb testing.TB) *office {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { db.Close() })
-	o := &office{TB: tb, db: db, env: crm.Env{Home: crm.FirstTerritory, Admin: true, Level: 4, Business: rule.At(4)}}
+	o := &office{TB: tb, db: db, env: crm.Env{Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}}}
 	for _, req := range append(catalog.Requests("cluster"), catalog.Roles("cluster")...) {
 		o.accepted(o.decide("cluster", 0, req.Ops...))
 	}

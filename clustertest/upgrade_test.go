@@ -27,7 +27,7 @@ type upgrade struct {
 
 func newUpgrade(t *testing.T, ctx context.Context, dir string) *upgrade {
 	u := &upgrade{T: t, w: newWorld(dir, 1), acked: map[string]bool{}}
-	u.must(u.w.start(ctx, devcluster.Options{Cities: []string{"lisbon", "porto"}, Protocol: 1}, 40*time.Millisecond))
+	u.must(u.w.start(ctx, devcluster.Options{Cities: []string{"lisbon", "porto"}}, 40*time.Millisecond))
 	u.must(u.w.play(ctx, `create hq account/acme name="Acme" territory=key-accounts`, "create hq contact/ana last_name=Reis account=acme points=0", "settle"))
 	return u
 }
@@ -133,7 +133,7 @@ func (u *upgrade) converge(ctx context.Context) {
 	}
 }
 
-// restart stops a node and starts it held at a version, while clerks write.
+// restart stops a node and starts it as a program that supports up to a version, while clerks write.
 func (u *upgrade) restart(ctx context.Context, m *devcluster.Member, protocol uint16) {
 	u.Helper()
 	u.write(ctx, func() error {
@@ -141,7 +141,7 @@ func (u *upgrade) restart(ctx context.Context, m *devcluster.Member, protocol ui
 			return err
 		}
 		time.Sleep(time.Second)
-		m.Hold(protocol)
+		m.Install(protocol)
 		if err := m.Start(); err != nil {
 			return err
 		}
@@ -177,55 +177,47 @@ func (u *upgrade) want(ctx context.Context, masters, branches []uint16) {
 	}
 }
 
-// A cluster of the first release is upgraded node by node, back and forth, while
+// The version that this program supports, and a synthetic next one.
+const current, next = syncproto.MaxVersion, syncproto.MaxVersion + 1
+
+// A cluster is upgraded to the next version node by node, back and forth, while
 // clerks write: no edit fails or is lost, the nodes are equal after each step, and
-// a newer version is used once every master knows it, by sessions too that began
+// the next version is used once every master knows it, also by sessions that began
 // before.
 func TestUpgrade_OneNodeAtATime(t *testing.T) {
 	dir := t.TempDir()
 	inBubble(t, func(t *testing.T, ctx context.Context) {
 		u := newUpgrade(t, ctx, dir)
 		masters, branches := u.w.c.Masters(), u.w.c.Branches()
-		old := []uint16{1, 1, 1}
-		u.restart(ctx, branches[0], 0)
-		u.restart(ctx, masters[1], 2)
-		u.restart(ctx, masters[2], 0)
-		u.want(ctx, old, []uint16{1, 1})
-		u.restart(ctx, masters[2], 1) // back, as nothing was activated
-		u.restart(ctx, masters[2], 0)
-		u.want(ctx, old, []uint16{1, 1})
-		u.restart(ctx, masters[0], 0)
-		u.want(ctx, []uint16{2, 2, 2}, u.spoken(ctx))
-		u.restart(ctx, branches[1], 0)
-		u.restart(ctx, masters[1], 0)
+		old, upgraded := []uint16{current, current, current}, []uint16{next, next, next}
+		u.restart(ctx, branches[0], next)
+		u.restart(ctx, masters[1], next)
+		u.restart(ctx, masters[2], next)
+		u.want(ctx, old, []uint16{current, current})
+		u.restart(ctx, masters[2], current) // back, as nothing was activated
+		u.restart(ctx, masters[2], next)
+		u.want(ctx, old, []uint16{current, current})
+		u.restart(ctx, masters[0], next)
 		u.write(ctx, func() error { time.Sleep(time.Minute); return nil })
 		u.converge(ctx)
-		newest := syncproto.MaxVersion
-		u.want(ctx, []uint16{newest, newest, newest}, []uint16{newest, newest})
+		u.want(ctx, upgraded, []uint16{next, current})
+		u.restart(ctx, branches[1], next)
+		u.want(ctx, upgraded, []uint16{next, next})
 		u.refuses(ctx, masters[2])
-		u.restart(ctx, branches[0], 2)
-		u.want(ctx, []uint16{newest, newest, newest}, []uint16{2, newest})
 		t.Logf("%d edits acknowledged", len(u.acked))
 		u.must(u.w.close())
 	})
-}
-
-// spoken returns what the branches speak, where that depends on when their
-// sessions began.
-func (u *upgrade) spoken(ctx context.Context) []uint16 {
-	_, b := u.levels(ctx)
-	return b
 }
 
 // refuses demands that the master does not start as a program from before.
 func (u *upgrade) refuses(ctx context.Context, m *devcluster.Member) {
 	u.Helper()
 	u.must(m.Stop())
-	m.Hold(1)
+	m.Install(current)
 	if err := m.Start(); crm.CodeOf(err) != syncproto.CodeVersion {
-		u.Errorf("a master of the first release starts after the upgrade: %v", err)
+		u.Errorf("a master that lacks the active version starts after the upgrade: %v", err)
 	}
-	m.Hold(0)
+	m.Install(next)
 	u.must(m.Start())
 	u.converge(ctx)
 }

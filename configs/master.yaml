@@ -4,7 +4,6 @@ city: Amsterdam
 country: NL
 preset: region          # Raft timing: region (voters within 30 ms) or wide
 raft_log: wal           # or bbolt
-# protocol: 2           # in an upgrade: take no newer version than the one before into use yet
 listen:
   sync: 10.1.0.11:7400  # replicas and joining nodes
   raft: 10.1.0.11:7401  # the other masters

@@ -5,7 +5,7 @@ package crm
 const IntentSealAnew = "seal.anew"
 
 func (d *decider) sealsAnew() bool {
-	return d.m.Intent == IntentSealAnew && d.m.Actor == "cluster" && d.env.Admin && d.env.Level >= LevelSealed
+	return d.m.Intent == IntentSealAnew && d.m.Actor == "cluster" && d.env.Admin
 }
 
 // sealAnew replaces values by the same texts under other keys. Each stays the edit of who has

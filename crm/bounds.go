@@ -13,9 +13,6 @@ const (
 	MaxNotes   = 4 << 20 // bytes that it adds to the attention list, give or take one op's
 )
 
-// levelBounds is the level from which on these are judged.
-const levelBounds = 3
-
 // named returns m with an actor and an intent that fit, as the notes about it and
 // the values that it sets carry them.
 func (m *Mutation) named() *Mutation {
@@ -29,9 +26,6 @@ func (m *Mutation) named() *Mutation {
 
 // checkBounds judges what does not depend on any record.
 func (d *decider) checkBounds(m *Mutation) error {
-	if d.env.Level < levelBounds {
-		return nil
-	}
 	for _, b := range []struct {
 		item      string
 		size, max int
@@ -54,7 +48,7 @@ func (d *decider) checkBounds(m *Mutation) error {
 
 // checkMembers judges a set that grew from one size to another.
 func (d *decider) checkMembers(f *Field, from, to int) error {
-	if d.env.Level < levelBounds || to <= max(from, MaxMembers) {
+	if to <= max(from, MaxMembers) {
 		return nil
 	}
 	return reject(CodeTooLarge, f.Name, "the set would have %d elements; at most %d fit", to, MaxMembers)
@@ -63,7 +57,7 @@ func (d *decider) checkMembers(f *Field, from, to int) error {
 // checkNotes is asked before each value: an edit of a few bytes that meets one that
 // its author had not seen leaves a note with both.
 func (d *decider) checkNotes() error {
-	if d.env.Level < levelBounds || d.noted <= MaxNotes {
+	if d.noted <= MaxNotes {
 		return nil
 	}
 	return reject(CodeTooLarge, fmt.Sprintf("edit %d", d.m.Seq), "it meets too many edits that its author had not seen; look at the records again and make it in parts")

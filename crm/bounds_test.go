@@ -7,7 +7,7 @@ import (
 )
 
 // A node that does not keep to the bounds has its edit rejected, and the note about
-// it keeps to them. Masters that decide as earlier ones did go on to.
+// it keeps to them.
 func TestDecide_Bounds(t *testing.T) {
 	long := strings.Repeat("x", 300)
 	edit := func(change func(*Mutation)) *Mutation {
@@ -30,25 +30,22 @@ func TestDecide_Bounds(t *testing.T) {
 			}
 		}),
 	} {
-		for level, want := range map[uint16]OutcomeKind{levelBounds - 1: Accepted, levelBounds: Rejected} {
-			d, err := Decide(newBook(t), m, Env{Rev: 1, Home: north, Level: level})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if d.Outcome.Kind != want || want == Rejected && d.Outcome.Code != CodeTooLarge {
-				t.Errorf("%s at level %d: %+v", name, level, d.Outcome)
-			}
-			for _, r := range d.Writes {
-				if size := len(AppendRecord(nil, r)); want == Rejected && name != "ops" && size > 1500 {
-					t.Errorf("the note about the %s takes %d bytes", name, size)
-				}
+		d, err := Decide(newBook(t), m, Env{Rev: 1, Home: north})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d.Outcome.Kind != Rejected || d.Outcome.Code != CodeTooLarge {
+			t.Errorf("%s: %+v", name, d.Outcome)
+		}
+		for _, r := range d.Writes {
+			if size := len(AppendRecord(nil, r)); name != "ops" && size > 1500 {
+				t.Errorf("the note about the %s takes %d bytes", name, size)
 			}
 		}
 	}
 }
 
-// A set that is at its bound takes no more, and one that was over it before there
-// was one can still be made smaller.
+// A set that is at its bound takes no more, and can still be made smaller.
 func TestDecide_SetsAreBounded(t *testing.T) {
 	b := newBook(t)
 	members := func(from, to int) Input {
@@ -58,7 +55,7 @@ func TestDecide_SetsAreBounded(t *testing.T) {
 		}
 		return Input{19, ChoicesValue(names...)}
 	}
-	env := Env{HLC: 10, Home: north, Level: levelBounds}
+	env := Env{HLC: 10, Home: north}
 	want(t, b.decideIn(t, 1, env, create(16, rid(1), txt(16, "a"), txt(17, "north"))), Accepted, "")
 	add := func(from, to int) Op {
 		return Op{Kind: OpSetAdd, Entity: 16, Record: rid(1), Cells: []Input{members(from, to)}}
@@ -67,9 +64,6 @@ func TestDecide_SetsAreBounded(t *testing.T) {
 		want(t, b.decideIn(t, 1, env, add(n, n+256)), Accepted, "")
 	}
 	want(t, b.decideIn(t, 1, env, add(MaxMembers, MaxMembers+1)), Rejected, CodeTooLarge)
-	env.Level--
-	want(t, b.decideIn(t, 1, env, add(MaxMembers, MaxMembers+9)), Accepted, "")
-	env.Level++
 	remove := Op{Kind: OpSetRemove, Entity: 16, Record: rid(1), Seen: Token{Rev: b.rev}, Cells: []Input{members(0, 1)}}
 	want(t, b.decideIn(t, 1, env, remove), Accepted, "")
 }
@@ -84,20 +78,15 @@ func TestDecide_NotesAreBounded(t *testing.T) {
 		late.Cells = append(late.Cells, txt(16, fmt.Sprint(i)))
 	}
 	m := &Mutation{Node: 2, Incarnation: 1, Seq: 1, Actor: "user2", Ops: []Op{late}}
-	size := func(level uint16) (n int, o Outcome) {
-		d, err := Decide(b, m, Env{Rev: 2, HLC: 10, Home: north, Level: level})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, r := range d.Writes {
-			n += len(AppendRecord(nil, r))
-		}
-		return n, d.Outcome
+	d, err := Decide(b, m, Env{Rev: 2, HLC: 10, Home: north})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if n, _ := size(levelBounds - 1); n < 2*MaxNotes {
-		t.Fatalf("without a bound they take %d bytes: the test shows nothing", n)
+	n := 0
+	for _, r := range d.Writes {
+		n += len(AppendRecord(nil, r))
 	}
-	if n, o := size(levelBounds); n > 100<<10 || o.Code != CodeTooLarge {
-		t.Errorf("%d bytes are written for %d: %+v", n, len(AppendMutation(nil, m)), o)
+	if n > 100<<10 || d.Outcome.Code != CodeTooLarge {
+		t.Errorf("%d bytes are written for %d: %+v", n, len(AppendMutation(nil, m)), d.Outcome)
 	}
 }

@@ -39,22 +39,20 @@ func golden(t *testing.T, name string) []byte {
 	return b
 }
 
-// TestMutation_KeepsItsBytes: what a released version wrote is read, and written
-// the same, so that chain hashes hold. mutation_v1.hex was written by the code
-// that knew no other version.
+// TestMutation_KeepsItsBytes: what was written is read, and written the same, so that
+// chain hashes hold.
 func TestMutation_KeepsItsBytes(t *testing.T) {
-	for name, want := range map[string]*Mutation{"mutation_v1.hex": sampleMutation(0), "mutation_v2.hex": sampleMutation(sampleTimeline)} {
-		raw := golden(t, name)
-		got, err := DecodeMutation(raw)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if d := cmp.Diff(want, got, cmp.Comparer(Value.Equal)); d != "" {
-			t.Errorf("%s (-want +got):\n%s", name, d)
-		}
-		if again := AppendMutation(nil, got); !bytes.Equal(again, raw) {
-			t.Errorf("%s is written as %x", name, again)
-		}
+	name, want := "mutation.hex", sampleMutation(sampleTimeline)
+	raw := golden(t, name)
+	got, err := DecodeMutation(raw)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	if d := cmp.Diff(want, got, cmp.Comparer(Value.Equal)); d != "" {
+		t.Errorf("%s (-want +got):\n%s", name, d)
+	}
+	if again := AppendMutation(nil, got); !bytes.Equal(again, raw) {
+		t.Errorf("%s is written as %x", name, again)
 	}
 }
 
@@ -69,9 +67,9 @@ func TestMutation_RefusesDamage(t *testing.T) {
 	}
 	for name, bad := range map[string][]byte{
 		"a version of the future": append([]byte{3}, AppendMutation(nil, sampleMutation(0))[1:]...),
-		"version 2 of timeline 0": append([]byte{2, 0, 0, 0, 0, 0, 0, 0, 0}, AppendMutation(nil, sampleMutation(0))[1:]...),
+		"an older version":        append([]byte{1}, AppendMutation(nil, sampleMutation(0))[9:]...),
 		"a withheld one":          AppendWithheld(nil, sampleWithheld),
-		"a node over 32 bits":     append([]byte{1, 0x8c, 0x80, 0x80, 0x80, 0x10}, AppendMutation(nil, sampleMutation(0))[2:]...),
+		"a node over 32 bits":     append([]byte{2, 0, 0, 0, 0, 0, 0, 0, 0, 0x8c, 0x80, 0x80, 0x80, 0x10}, AppendMutation(nil, sampleMutation(0))[10:]...),
 	} {
 		if _, err := DecodeMutation(bad); err == nil {
 			t.Errorf("%s is read", name)

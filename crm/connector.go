@@ -15,11 +15,8 @@ const (
 	ConnectorOldUntil  FieldID = 26 // how long that is taken too
 )
 
-// levelConnectors is the level of decision logic from which on there are connectors.
-const levelConnectors = 4
-
 func connectorEntity() *Entity {
-	return &Entity{ID: EntityConnector, Name: "connector", Label: "Connector", Plural: "Connectors", Home: HomeShared, System: true, Level: levelConnectors, Title: []string{"name"},
+	return &Entity{ID: EntityConnector, Name: "connector", Label: "Connector", Plural: "Connectors", Home: HomeShared, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			field(ConnectorName, "name", "Name", Text).with(unique).with(longest(64)),
 			field(ConnectorRoles, "roles", "Roles", Choices).with(required), field(ConnectorSite, "site", "Site", Text),

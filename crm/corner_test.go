@@ -170,9 +170,9 @@ func TestDecide_ATreeMovesToItsLeaves(t *testing.T) {
 	}
 }
 
-// What a note holds is decided state. Of a Mutation of version 1 it must stay
-// what masters of that release write; of version 2 it names the timeline.
-func TestDecide_WritesWhatWasSeenInTheFormOfItsVersion(t *testing.T) {
+// What a note holds is decided state. It names the timeline of what was seen, if the
+// Mutation does.
+func TestDecide_WritesWhatWasSeen(t *testing.T) {
 	for timeline, want := range map[uint64]string{0: `"seen":"1204.4000"`, 35: `"seen":"z-1204-12.4000"`} {
 		b := newBook(t)
 		m := sampleMutation(timeline)
@@ -189,7 +189,7 @@ func TestDecide_WritesWhatWasSeenInTheFormOfItsVersion(t *testing.T) {
 	b.decide(t, 1, 2, Op{Kind: OpDelete, Entity: 16, Record: rid(1), Seen: Token{Rev: 1}})
 	want(t, b.decide(t, 2, 3, patch(16, rid(1), 1, txt(16, "y"))), Parked, CodeDeleted)
 	if got := b.attention("parked")[0].Value(AttentionOps).Str(); !strings.Contains(got, `"op":"restore","entity":"account","record":"`+rid(1).String()+`","seen":"0.0"}`) {
-		t.Errorf("version 1: %s", got)
+		t.Errorf("without a timeline: %s", got)
 	}
 }
 

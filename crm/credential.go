@@ -13,12 +13,9 @@ const (
 	CredentialUntil  FieldID = 21 // when it ends; empty: never
 )
 
-// levelCredentials is the level of decision logic from which on there are credentials.
-const levelCredentials = 4
-
 func credentialEntity() *Entity {
 	fixed := func(f *Field) { f.Immut = true }
-	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeShared, System: true, Secret: true, Level: levelCredentials,
+	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeShared, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
 			field(CredentialUser, "user", "User", Text).with(required).with(fixed).with(indexed),
 			field(CredentialKind, "kind", "Kind", Choice).with(required).with(fixed).with(options("password", "totp", "recovery", "passkey", "identity", "invitation")),

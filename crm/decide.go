@@ -14,7 +14,6 @@ type Env struct {
 	Home     TerritoryID            // where records without an account live: the author's site's
 	Writable func(TerritoryID) bool // whether the author's site holds the territory; nil: all
 	Admin    bool                   // whether the author's node may change the cluster's own records
-	Level    uint16                 // the newest decision logic that the log has activated
 	Lineage  Lineage                // of the records: what a Rev of the Mutation's Timeline means among them
 	Business Business               // nil: nothing follows from what people enter
 	Matcher  Matcher                // nil: nobody looks whether a new record is there already
@@ -84,14 +83,12 @@ type decider struct {
 }
 
 func newDecider(v View, m *Mutation, env Env) *decider {
-	if env.Level >= levelBounds {
-		m = m.named()
-	}
-	return &decider{View: v, schema: v.Schema().at(env.Level), m: m, env: env, work: map[RecordID]*Record{},
+	m = m.named()
+	return &decider{View: v, schema: v.Schema(), m: m, env: env, work: map[RecordID]*Record{},
 		stamp: Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
 }
 
-// Schema returns the schema that the masters have in common.
+// Schema returns the schema as it was when the decision began.
 func (d *decider) Schema() *Schema { return d.schema }
 
 // A touch is a field that an op set, for the checks after all ops.
@@ -304,7 +301,7 @@ func (d *decider) op(i int, op *Op) error {
 	if r.Deleted {
 		return d.editDeleted(i, e, r, op)
 	}
-	if e.ID == EntityNode && d.env.Level >= levelWitness {
+	if e.ID == EntityNode {
 		d.tellShorter(i, e, r, op)
 	}
 	return d.assignAll(i, e, r, op)
@@ -314,7 +311,7 @@ func (d *decider) op(i int, op *Op) error {
 // could not know: the two have imported the same, for ids follow from keys there. What the
 // first has entered stands, and the second fills in the rest.
 func (d *decider) unheardOf(r *Record, op *Op) bool {
-	if d.env.Level < LevelMerge || d.env.Business == nil || d.env.Rev == Pending {
+	if d.env.Business == nil || d.env.Rev == Pending {
 		return false
 	}
 	knew, made := d.env.Lineage.Clamp(op.Seen, d.m.Timeline).Rev, r.Cell(FieldCreatedAt)
@@ -332,10 +329,6 @@ func (d *decider) parkElsewhere(i int, e *Entity, op *Op) {
 	d.tell(n, AttentionOps, opsText(d.Schema(), []Op{waits}))
 }
 
-// levelGone is the level from which on a record that is not there any more is told
-// from one that never was.
-const levelGone = 3
-
 // gone explains why there is no record to edit. The masters hold all records: one
 // that the author saw decided and that is not among them was deleted, so long ago
 // that its tombstone is dropped. A branch cannot tell that from a record that left.
@@ -343,7 +336,7 @@ func (d *decider) gone(e *Entity, op *Op) error {
 	seen := d.env.Lineage.Clamp(op.Seen, d.m.Timeline).Rev
 	err := d.missing(e, op.Record)
 	r, ok := asRejection(err)
-	if !ok || r.why.Code != CodeNotFound || d.env.Level < levelGone || d.env.Rev == Pending || seen == 0 || seen != op.Seen.Rev {
+	if !ok || r.why.Code != CodeNotFound || d.env.Rev == Pending || seen == 0 || seen != op.Seen.Rev {
 		return err
 	}
 	return reject(CodeDeleted, e.Name, "it was deleted so long ago that it cannot be restored; make it anew if your edit still matters")
@@ -410,7 +403,7 @@ func elemStamps(v Value, s Stamp) []Stamp {
 
 func (d *decider) defaults(e *Entity, r *Record) error {
 	for _, f := range e.Fields {
-		if f.Default == "" || r.Cell(f.ID) != nil || f.Retired && d.env.Level >= levelRetired {
+		if f.Default == "" || r.Cell(f.ID) != nil || f.Retired {
 			continue
 		}
 		v, err := f.ParseText(f.Default)

@@ -19,9 +19,6 @@ const (
 // MaxEmergency is how long an emergency may last.
 const MaxEmergency = time.Hour
 
-// levelWatching is the level from which on there are emergencies, and nodes tell of what they have noticed.
-const levelWatching = 4
-
 // The kinds of attention records that tell of no edit.
 const (
 	KindAlert  = "alert"  // for who sees emergencies
@@ -32,7 +29,7 @@ const (
 const codeEmergency Code = "emergency"
 
 func emergencyEntity() *Entity {
-	return &Entity{ID: EntityEmergency, Name: "emergency", Label: "Emergency access", Plural: "Emergency accesses", Home: HomeShared, System: true, Level: levelWatching, Title: []string{"user", "role"},
+	return &Entity{ID: EntityEmergency, Name: "emergency", Label: "Emergency access", Plural: "Emergency accesses", Home: HomeShared, System: true, Title: []string{"user", "role"},
 		Fields: []*Field{
 			field(EmergencyUser, "user", "User", Text).with(required).with(indexed).with(longest(255)).with(immutable),
 			field(EmergencyRole, "role", "Role", Text).with(required).with(longest(64)).with(immutable),
@@ -79,7 +76,7 @@ func (d *decider) tellEmergencies() {
 
 // noticed reports whether the op is a node's word of something that it has noticed.
 func (d *decider) noticed(op *Op) bool {
-	if op.Kind != OpCreate || d.env.Level < levelWatching {
+	if op.Kind != OpCreate {
 		return false
 	}
 	draft := op.Draft()

@@ -8,7 +8,7 @@ func TestDecide_Noticed(t *testing.T) {
 	a := rid(1)
 	want(t, b.decide(t, 1, 1, create(16, a, txt(16, "Acme"), txt(17, "south"))), Accepted, "")
 	word := func(id int, node int64, kind string) Decision {
-		return b.decideIn(t, 2, Env{HLC: 2, Home: north, Level: 4}, create(EntityAttention, rid(id), Input{AttentionKind, ChoiceValue(kind)}, Input{AttentionStatus, ChoiceValue("open")},
+		return b.decideIn(t, 2, Env{HLC: 2, Home: north}, create(EntityAttention, rid(id), Input{AttentionKind, ChoiceValue(kind)}, Input{AttentionStatus, ChoiceValue("open")},
 			txt(AttentionEntity, "account"), txt(AttentionRecord, a.String()), txt(AttentionMessage, "somebody has looked at it"), Input{AttentionNode, IntegerValue(node)}))
 	}
 	want(t, word(2, 2, KindNotice), Accepted, "")

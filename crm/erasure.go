@@ -19,11 +19,8 @@ const (
 	ErasureEmptied      FieldID = 24 // what stays to be counted, with nothing about a person, "entity:id" each
 )
 
-// levelErasure is the level of decision logic from which on records are forgotten.
-const levelErasure = 4
-
 func erasureEntity() *Entity {
-	return &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures", Home: HomeShared, System: true, Level: levelErasure, Title: []string{"requested_at"},
+	return &Entity{ID: EntityErasure, Name: "erasure", Label: "Erasure", Plural: "Erasures", Home: HomeShared, System: true, Title: []string{"requested_at"},
 		Fields: []*Field{
 			field(ErasureRecords, "records", "Records", Choices).with(indexed), field(ErasureReason, "reason", "Reason", Text).with(longest(500)),
 			field(ErasureRequestedAt, "requested_at", "Asked for", Instant).with(required).with(indexed), field(ErasureHolds, "holds", "Holds", Text),

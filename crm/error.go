@@ -34,7 +34,7 @@ const (
 	CodeUnauthorized  Code = "unauthorized"    // no or bad credentials
 	CodeForbidden     Code = "forbidden"       // known, but not allowed
 	CodeCorrupt       Code = "corrupt"         // stored bytes fail their checksum or structure
-	CodeFormat        Code = "format"          // a file of another program or a newer version
+	CodeFormat        Code = "format"          // a file of another program or format version
 	CodeLocked        Code = "locked"          // another process has the directory open
 	CodeDiskFull      Code = "disk_full"       // the disk has no room; nothing was acknowledged
 	CodeUnsynced      Code = "unsynced"        // the disk did not confirm the write, which may or may not last

@@ -16,7 +16,7 @@ func (idle) Derives(*Draft, *Record, *Field) (bool, error) { return false, nil }
 
 func (b *book) fill(tb testing.TB, node NodeID, id RecordID, cells ...Input) Decision {
 	tb.Helper()
-	return b.decideIn(tb, node, Env{HLC: NewHLC(1000), Home: north, Level: 4, Business: idle{}}, Op{Kind: OpFill, Entity: 16, Record: id, Cells: cells})
+	return b.decideIn(tb, node, Env{HLC: NewHLC(1000), Home: north, Business: idle{}}, Op{Kind: OpFill, Entity: 16, Record: id, Cells: cells})
 }
 
 func TestFill(t *testing.T) {
@@ -45,9 +45,9 @@ func TestFill(t *testing.T) {
 	}
 }
 
-func TestFill_MastersOfAnEarlierLevel(t *testing.T) {
+func TestFill_NeedsBusiness(t *testing.T) {
 	b := newBook(t)
-	d := b.decideIn(t, 2, Env{HLC: NewHLC(1000), Home: north, Level: 3}, Op{Kind: OpFill, Entity: 16, Record: rid(1), Cells: []Input{txt(16, "Acme")}})
+	d := b.decideIn(t, 2, Env{HLC: NewHLC(1000), Home: north}, Op{Kind: OpFill, Entity: 16, Record: rid(1), Cells: []Input{txt(16, "Acme")}})
 	want(t, d, Rejected, CodeUnavailable)
 	if len(d.Refused) != 1 {
 		t.Errorf("a later edit of it would not be told why: %v", d.Refused)

@@ -43,7 +43,7 @@ func (d *decider) evident(e *Entity, op *Op) error {
 // erase does what new erasures ask for. It comes after all rules, for none may stand in its
 // way, and only the masters do it: they hold all that is about a record.
 func (d *decider) erase() error {
-	if d.env.Level < levelErasure || d.env.Rev == Pending {
+	if d.env.Rev == Pending {
 		return nil
 	}
 	for _, id := range slices.Clone(d.created) {
@@ -287,7 +287,7 @@ func (d *decider) dropLate(r, erased *Record) {
 // withoutErased returns the ops without what they say of records that were erased, and whether
 // there was such a thing. Who is rejected for another reason may not have it told either.
 func (d *decider) withoutErased(ops []Op) ([]Op, bool, error) {
-	if d.env.Level < levelErasure || d.env.Rev == Pending {
+	if d.env.Rev == Pending {
 		return ops, false, nil
 	}
 	out, found := slices.Clone(ops), false

@@ -24,7 +24,7 @@ func (b *book) told() []byte {
 	return out
 }
 
-func atOffice(hlc HLC) Env { return Env{HLC: hlc, Home: north, Level: levelErasure, Admin: true} }
+func atOffice(hlc HLC) Env { return Env{HLC: hlc, Home: north, Admin: true} }
 
 // TestErase_NothingOfAPersonIsLeft forgets one who was merged, is on the attention list and
 // is the main contact of a customer.
@@ -50,13 +50,13 @@ func TestErase_NothingOfAPersonIsLeft(t *testing.T) {
 	}
 
 	t.Run("LateEdits", func(t *testing.T) { // of who has not heard of it, while other records stand beside
-		want(t, b.decideIn(t, 4, Env{HLC: 50, Home: north, Level: levelErasure}, patch(17, anna, 4, txt(16, "Anna Xylander")), patch(17, twin, 1, txt(16, "A. Xylander")),
+		want(t, b.decideIn(t, 4, Env{HLC: 50, Home: north}, patch(17, anna, 4, txt(16, "Anna Xylander")), patch(17, twin, 1, txt(16, "A. Xylander")),
 			patch(17, alone, 1, txt(16, "Otto Xylander")), patch(16, account, 4, txt(16, "Acme Ltd"))), Merged, CodeErased)
 		if b.records[account].Value(16).Str() != "Acme Ltd" {
 			t.Error("the edit of another record did not stand")
 		}
 		delete(b.records, alone) // its tombstone was trimmed
-		want(t, b.decideIn(t, 5, Env{HLC: 50, Home: north, Level: levelErasure}, patch(17, alone, 1, txt(16, "Otto Xylander"))), Rejected, CodeDeleted)
+		want(t, b.decideIn(t, 5, Env{HLC: 50, Home: north}, patch(17, alone, 1, txt(16, "Otto Xylander"))), Rejected, CodeDeleted)
 		if got := b.told(); bytes.Contains(got, []byte("Xylander")) {
 			t.Error("a late edit brought the name back")
 		}
@@ -66,7 +66,7 @@ func TestErase_NothingOfAPersonIsLeft(t *testing.T) {
 		want(t, b.decideIn(t, 1, atOffice(61), Op{Kind: OpRestore, Entity: 17, Record: twin, Seen: Token{Rev: b.rev}}), Rejected, CodeErased)
 	})
 	t.Run("Acknowledged", func(t *testing.T) {
-		site := Env{HLC: 70, Home: north, Level: levelErasure}
+		site := Env{HLC: 70, Home: north}
 		tell := func(n string) Op {
 			return Op{Kind: OpSetAdd, Entity: EntityErasure, Record: rid(9), Cells: []Input{{ErasureAcknowledged, ChoicesValue(n)}}}
 		}
@@ -78,7 +78,7 @@ func TestErase_NothingOfAPersonIsLeft(t *testing.T) {
 	})
 	t.Run("Evidence", func(t *testing.T) { // also against who may do everything
 		made := b.erasing(rid(7), ErasureRecords, anna)
-		want(t, b.decideIn(t, 4, Env{HLC: 80, Home: north, Level: levelErasure}, made), Rejected, CodeForbidden)
+		want(t, b.decideIn(t, 4, Env{HLC: 80, Home: north}, made), Rejected, CodeForbidden)
 		made.Cells = append(made.Cells, Input{ErasureAcknowledged, ChoicesValue("4")})
 		for _, op := range []Op{made, patch(EntityErasure, rid(9), b.rev, Input{ErasureRecords, Value{}}), {Kind: OpDelete, Entity: EntityErasure, Record: rid(9), Seen: Token{Rev: b.rev}},
 			{Kind: OpSetAdd, Entity: EntityErasure, Record: rid(9), Cells: []Input{{ErasureAcknowledged, ChoicesValue("5")}}}} {

@@ -34,7 +34,6 @@ type office struct {
 // A branch is a node that masters decide for.
 type branch struct {
 	node    NodeID
-	named   bool // it writes version 2
 	base    office
 	decided Seq      // that its base knows of
 	sent    [][]byte // every Mutation it ever made, by Seq
@@ -147,8 +146,8 @@ func newTown(t *rapid.T, tb testing.TB) *town {
 	w := &town{T: t, tb: tb, timeline: 1, masters: office{newBook(tb), Lineage{Timeline: 1}, map[string]bool{}}}
 	w.masters.decide(tb, townHome, 1, create(16, townRecord, txt(townText, "start"), Input{townTags, ChoicesValue("first")}))
 	maps.Copy(w.masters.past, w.masters.values())
-	for i, named := range []bool{true, true, false} {
-		w.branches = append(w.branches, &branch{node: NodeID(2 + i), named: named, base: w.masters.clone()})
+	for i := range 3 {
+		w.branches = append(w.branches, &branch{node: NodeID(2 + i), base: w.masters.clone()})
 	}
 	w.backups = []office{w.masters.clone()}
 	return w
@@ -193,7 +192,7 @@ func TestFork_NothingIsOverwrittenSilently(t *testing.T) {
 			"edit": func(*rapid.T) {
 				br, seen := anyBranch(), anyScreen()
 				req := Request{Actor: "ann", Intent: "x", Ops: []Op{w.draw(seen)}}
-				m := req.Mutation(br.node, br.base.lineage, br.named)
+				m := req.Mutation(br.node, br.base.lineage)
 				br.hlc = br.hlc.Next(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
 				m.Incarnation, m.Seq, m.Prev, m.HLC = 1, Seq(len(br.sent)+1), br.chain, br.hlc
 				raw := AppendMutation(nil, m)
@@ -213,7 +212,7 @@ func TestFork_NothingIsOverwrittenSilently(t *testing.T) {
 			"headOffice": func(*rapid.T) {
 				seen := anyScreen()
 				req := Request{Actor: "boss", Intent: "x", Ops: []Op{w.draw(seen)}}
-				m := req.Mutation(townHome, w.masters.lineage, true)
+				m := req.Mutation(townHome, w.masters.lineage)
 				m.Incarnation, m.Seq, m.HLC = 1, w.masters.last[townHome]+1, NewHLC(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
 				w.decide(AppendMutation(nil, m), seen)
 			},

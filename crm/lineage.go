@@ -115,8 +115,8 @@ func (l Lineage) shared(timeline uint64) (Rev, bool) {
 // Clamp returns what is left in l's timeline of what a reader saw in the given
 // one: all of it if that is l's own, Revs up to the fork if it is an ancestor,
 // nothing if l does not know it. A node's Seqs go on through a restore, so an
-// ancestor's keep their meaning. Timeline 0 is that of a Mutation of version 1,
-// which does not say: its Revs count until the masters are first restored.
+// ancestor's keep their meaning. Timeline 0 is that of a token that
+// names none: its Revs count until the masters are first restored.
 //
 // To take too little costs an extra conflict; to take too much would overwrite
 // an edit silently.

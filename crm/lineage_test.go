@@ -39,32 +39,27 @@ func TestLineage_Clamp(t *testing.T) {
 
 func TestRequest_MutationVouchesForNoMoreThanItKnows(t *testing.T) {
 	for _, c := range []struct {
-		name        string
-		seen        Token
-		want, plain Token // where the masters read timelines, and where they do not
+		name string
+		seen Token
+		want Token
 	}{
-		{"OfThisNode", Token{30, 3, 0, 200, 7, ""}, Token{30, 3, 0, 200, 7, ""}, Token{0, 3, 0, 200, 7, ""}},
-		{"OfAnother", Token{30, 4, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 200, 0, ""}, Token{0, 0, 0, 200, 0, ""}},
-		{"OfTheParent", Token{20, 3, 0, 200, 7, ""}, Token{30, 3, 0, 150, 7, ""}, Token{0, 3, 0, 150, 7, ""}},
-		{"OfAnotherInTheParent", Token{20, 4, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 150, 0, ""}, Token{0, 0, 0, 150, 0, ""}},
-		{"OfTheFirst", Token{10, 0, 0, 200, 0, ""}, Token{30, 0, 0, 100, 0, ""}, Token{0, 0, 0, 100, 0, ""}},
-		{"OfAnUnknownTimeline", Token{40, 3, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 0, 0, ""}, Token{}},
-		{"NotNamed", Token{0, 3, 0, 50, 7, ""}, Token{30, 3, 0, 0, 7, ""}, Token{0, 3, 0, 0, 7, ""}},
-		{"OfNoNode", Token{30, 0, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 200, 0, ""}, Token{0, 0, 0, 200, 0, ""}},
+		{"OfThisNode", Token{30, 3, 0, 200, 7, ""}, Token{30, 3, 0, 200, 7, ""}},
+		{"OfAnother", Token{30, 4, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 200, 0, ""}},
+		{"OfTheParent", Token{20, 3, 0, 200, 7, ""}, Token{30, 3, 0, 150, 7, ""}},
+		{"OfAnotherInTheParent", Token{20, 4, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 150, 0, ""}},
+		{"OfTheFirst", Token{10, 0, 0, 200, 0, ""}, Token{30, 0, 0, 100, 0, ""}},
+		{"OfAnUnknownTimeline", Token{40, 3, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 0, 0, ""}},
+		{"NotNamed", Token{0, 3, 0, 50, 7, ""}, Token{30, 3, 0, 0, 7, ""}},
+		{"OfNoNode", Token{30, 0, 0, 200, 7, "-16.7"}, Token{30, 0, 0, 200, 0, ""}},
 	} {
 		req := Request{Actor: "ann", Intent: "x", Ops: []Op{{Kind: OpPatch, Entity: 16, Record: rid(1), Seen: c.seen, Cells: []Input{txt(16, "a")}}}}
-		named, plain := req.Mutation(3, past, true), req.Mutation(3, past, false)
+		named := req.Mutation(3, past)
 		if got := named.Ops[0].Seen; got != c.want || named.Timeline != 30 || named.Node != 3 {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
-		if got := plain.Ops[0].Seen; got != c.plain || plain.Timeline != 0 {
-			t.Errorf("%s, version 1: %+v, want %+v", c.name, got, c.plain)
-		}
-		for _, m := range []*Mutation{named, plain} {
-			back, err := DecodeMutation(AppendMutation(nil, m))
-			if err != nil || back.Ops[0].Seen != m.Ops[0].Seen || back.Timeline != m.Timeline {
-				t.Errorf("%s: %+v comes back as %+v, %v", c.name, m, back, err)
-			}
+		back, err := DecodeMutation(AppendMutation(nil, named))
+		if err != nil || back.Ops[0].Seen != named.Ops[0].Seen || back.Timeline != named.Timeline {
+			t.Errorf("%s: %+v comes back as %+v, %v", c.name, named, back, err)
 		}
 		if req.Ops[0].Seen != c.seen {
 			t.Errorf("%s: the request itself was changed", c.name)

@@ -9,7 +9,7 @@ import (
 // assignAll applies an op's cells to a live record, then whatever follows from
 // them: a new parent or territory takes the record's tree along.
 func (d *decider) assignAll(i int, e *Entity, r *Record, op *Op) error {
-	if into := op.Merges(); !into.IsZero() && d.env.Level >= LevelMerge {
+	if into := op.Merges(); !into.IsZero() {
 		if i != len(d.m.Ops)-1 {
 			return reject(CodeInvalid, e.Name, "a merge is the last op of its edit")
 		}
@@ -41,9 +41,6 @@ func (d *decider) assign(i int, e *Entity, r *Record, op *Op, in Input) error {
 		return err
 	}
 	f := e.FieldByID(in.Field)
-	if f != nil && f.Level > d.env.Level {
-		f = nil // not every master knows it
-	}
 	if err := d.admissible(e, f, op, in); err != nil {
 		return d.misfit(i, r, f, op, in, err)
 	}
@@ -72,7 +69,7 @@ func (d *decider) assign(i int, e *Entity, r *Record, op *Op, in Input) error {
 // saw reports whether op's author had seen the value stamped s, or this very
 // Mutation set it. What the author saw in another timeline is clamped to what
 // that means in this one. A screen shows only earlier edits of its own node: a
-// Seq that is not earlier, as version 1 allowed, vouches for nothing.
+// Seq that is not earlier vouches for nothing.
 func (d *decider) saw(s Stamp, op *Op) bool {
 	if s.Derived() {
 		return true

@@ -44,28 +44,14 @@ func (d *decider) checkSchema() error {
 		}
 	}
 	var err error
-	if d.next, err = d.schemaOf(entities, fields); err != nil {
+	if d.next, err = SchemaOf(entities, fields); err != nil {
 		return reject(CodeInvalid, "schema", "the change would leave metadata that no node can use: %v", err)
 	}
 	return d.checkKinds(d.next)
 }
 
-func (d *decider) schemaOf(entities, fields []*Record) (*Schema, error) {
-	if d.env.Level >= levelRetired {
-		return SchemaOf(entities, fields)
-	}
-	version, list, err := definitions(entities, fields)
-	if err != nil {
-		return nil, err
-	}
-	return NewSchema(version, list...)
-}
-
 // checkKinds rejects another kind for a field: its records hold values of the first.
 func (d *decider) checkKinds(now *Schema) error {
-	if d.env.Level < levelRetired {
-		return nil
-	}
 	for _, e := range d.Schema().Entities {
 		for _, f := range e.Fields {
 			if n := now.EntityByID(e.ID).FieldByID(f.ID); n != nil && n.Kind != f.Kind {
@@ -179,17 +165,6 @@ func SchemaOf(entities, fields []*Record, others ...*Record) (*Schema, error) {
 		s.Rules, s.Rights = rulesOf(rules), rights
 	}
 	return s, err
-}
-
-// LevelSealed is the level of decision logic from which on all masters know sealed fields, and those of files.
-const LevelSealed = 4
-
-// DefinesOpaque reports whether the op makes a field of a kind that programs below LevelSealed cannot read.
-func (op *Op) DefinesOpaque() bool {
-	return op.Entity == EntityField && slices.ContainsFunc(op.Cells, func(c Input) bool {
-		var f Field
-		return c.Field == MetaDefinition && json.Unmarshal([]byte(c.Value.Str()), &f) == nil && (f.KindName == Sealed.String() || f.KindName == File.String())
-	})
 }
 
 // definitions reads the metadata records; version is the Rev of the newest.

@@ -6,12 +6,8 @@ import (
 	"fmt"
 )
 
-// The versions of the mutation encoding, each named after the version of the
-// wire that brought it. A node writes 2 only once its masters speak it.
-const (
-	mutationUnnamed = 1 // the first; its Revs do not say which timeline they are of
-	mutationNamed   = 2 // with the Timeline
-)
+// mutationVersion is the first byte of an encoded Mutation.
+const mutationVersion = 2
 
 // MaxMutation bounds an encoded Mutation, in bytes.
 const MaxMutation = 64 << 10
@@ -24,7 +20,7 @@ type ChainHash [16]byte
 // acknowledged it, and judged once by the master.
 type Mutation struct {
 	Node        NodeID
-	Timeline    uint64 // that the Revs its author saw count in; 0: not named, as in version 1
+	Timeline    uint64 // that the Revs its author saw count in; 0: not named, see Lineage.Clamp
 	Incarnation Incarnation
 	Seq         Seq
 	Prev        ChainHash // chain hash of the node's Mutation before this one
@@ -112,15 +108,9 @@ type Guard struct {
 	Value  Value
 }
 
-// AppendMutation appends the canonical encoding of m, drawn in docs/format.md:
-// version 2 if it names its Timeline, else version 1. So what was decoded is
-// encoded in the version that it came in.
+// AppendMutation appends the canonical encoding of m, drawn in docs/format.md.
 func AppendMutation(dst []byte, m *Mutation) []byte {
-	if m.Timeline == 0 {
-		dst = append(dst, mutationUnnamed)
-	} else {
-		dst = binary.BigEndian.AppendUint64(append(dst, mutationNamed), m.Timeline)
-	}
+	dst = binary.BigEndian.AppendUint64(append(dst, mutationVersion), m.Timeline)
 	dst = binary.AppendUvarint(dst, uint64(m.Node))
 	dst = binary.AppendUvarint(dst, uint64(m.Incarnation))
 	dst = binary.AppendUvarint(dst, uint64(m.Seq))
@@ -156,8 +146,7 @@ func appendOp(dst []byte, op *Op) []byte {
 	return dst
 }
 
-// DecodeMutation decodes what AppendMutation wrote, in either version. It never
-// panics on damaged input.
+// DecodeMutation decodes what AppendMutation wrote. It never panics on damaged input.
 func DecodeMutation(b []byte) (*Mutation, error) {
 	if len(b) > MaxMutation {
 		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errDamaged, len(b), MaxMutation)
@@ -175,20 +164,15 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	return m, nil
 }
 
-// timeline reads the version and, if it has one, the timeline.
+// timeline reads the version and the timeline.
 func (d *decoder) timeline() uint64 {
 	switch v := d.byte(); v {
-	case mutationUnnamed:
-	case mutationNamed:
-		t := d.uint64()
-		if t == 0 {
-			d.fail("version %d names no timeline", v)
-		}
-		return t
+	case mutationVersion:
+		return d.uint64()
 	case withheldMark:
 		d.fail("the content was withheld")
 	default:
-		d.fail("version %d is neither %d nor %d", v, mutationUnnamed, mutationNamed)
+		d.fail("encoding version %d is not %d", v, mutationVersion)
 	}
 	return 0
 }

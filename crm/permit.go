@@ -27,7 +27,7 @@ func (d *decider) permitted(e *Entity, op *Op) error {
 			return nil
 		}
 		return reject(CodeForbidden, e.Name, "a node proves its own purges, once each")
-	case e.ID == EntityNode && d.env.Level >= levelRelays:
+	case e.ID == EntityNode:
 		own, err := d.announces(op)
 		if own || err != nil {
 			return err
@@ -36,16 +36,11 @@ func (d *decider) permitted(e *Entity, op *Op) error {
 	return reject(CodeForbidden, e.Name, "only a master changes the cluster's own records: run the command against a master")
 }
 
-// levelRelays is the level from which on a node may say in its own record where
-// it is reached, and a master may be kept from voting.
-const levelRelays = 3
-
 // announces reports whether the op sets nothing but addresses, the head of its log, the
 // version that it speaks and its answer to a drain or a restart, in the record of the author's node.
 func (d *decider) announces(op *Op) (bool, error) {
 	other := func(c Input) bool {
-		later := c.Field == NodeWitness || c.Field == NodeProtocol || acknowledges(c.Field)
-		return c.Field != NodeSync && c.Field != NodeHTTP && (!later || d.env.Level < levelWitness)
+		return c.Field != NodeSync && c.Field != NodeHTTP && c.Field != NodeWitness && c.Field != NodeProtocol && !acknowledges(c.Field)
 	}
 	if op.Kind != OpPatch || slices.ContainsFunc(op.Cells, other) {
 		return false, nil

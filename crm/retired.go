@@ -2,11 +2,6 @@ package crm
 
 import "fmt"
 
-// levelRetired is the level from which on fields and entities can be retired, and an
-// edit that was right under its author's schema is not refused for what has changed
-// since.
-const levelRetired = 4
-
 // Shown returns the fields that people are offered: all but the retired ones, by id.
 func (e *Entity) Shown() []*Field {
 	out := make([]*Field, 0, len(e.Fields))
@@ -21,22 +16,22 @@ func (e *Entity) Shown() []*Field {
 // outdated reports whether the author worked under another schema than this one, as
 // one does whose branch is cut off while head office changes it.
 func (d *decider) outdated() bool {
-	return d.env.Level >= levelRetired && d.m.Schema != 0 && d.m.Schema != d.Schema().Version
+	return d.m.Schema != 0 && d.m.Schema != d.Schema().Version
 }
 
 // isRetired reports whether an author must take notice that something is retired.
 func (d *decider) isRetired(retired bool) bool {
-	return retired && d.env.Level >= levelRetired && !d.outdated()
+	return retired && !d.outdated()
 }
 
 // excused reports whether the field may stay empty though it is required.
 func (d *decider) excused(f *Field) bool {
-	return f.Retired && d.env.Level >= levelRetired || d.outdated()
+	return f.Retired || d.outdated()
 }
 
 // allows is Field.Allows, and lets a record leave a stage that is no option any more.
 func (d *decider) allows(f *Field, from, to string) bool {
-	return f.Allows(from, to) || d.env.Level >= levelRetired && f.checkOption(from) != nil
+	return f.Allows(from, to) || f.checkOption(from) != nil
 }
 
 // misfit judges a value that its field does not take, for the reason why. If that may

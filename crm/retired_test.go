@@ -6,12 +6,12 @@ import (
 )
 
 // under decides ops of an author who worked under another version of the schema.
-func (b *book) under(tb testing.TB, schema Rev, level uint16, ops ...Op) Decision {
+func (b *book) under(tb testing.TB, schema Rev, ops ...Op) Decision {
 	tb.Helper()
 	b.last[2]++
 	b.rev++
 	m := &Mutation{Node: 2, Incarnation: 1, Seq: b.last[2], HLC: NewHLC(int64(b.rev) * 1000), Actor: "ana", Schema: schema, Ops: ops}
-	d, err := Decide(b, m, Env{Rev: b.rev, HLC: m.HLC, Home: north, Level: level})
+	d, err := Decide(b, m, Env{Rev: b.rev, HLC: m.HLC, Home: north})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestOutdated(t *testing.T) {
 		what    string
 		change  func(*Entity)
 		op      Op
-		code    Code // of who knows, and below level 4
+		code    Code // of who knows
 		outcome OutcomeKind
 		kept    func(*Record) bool
 		note    string // what the attention record has as ops, or its resolution
@@ -72,10 +72,10 @@ func TestOutdated(t *testing.T) {
 		t.Run(tt.what, func(t *testing.T) {
 			b := newBook(t)
 			b.redefine(t, tt.change)
-			if d := b.under(t, b.schema.Version, levelRetired, tt.op); d.Outcome.Code != tt.code || d.Outcome.Kind != Rejected {
+			if d := b.under(t, b.schema.Version, tt.op); d.Outcome.Code != tt.code || d.Outcome.Kind != Rejected {
 				t.Errorf("who knows: %+v", d.Outcome)
 			}
-			d := b.under(t, b.schema.Version-1, levelRetired, tt.op)
+			d := b.under(t, b.schema.Version-1, tt.op)
 			r := b.records[rid(1)]
 			if d.Outcome.Kind != tt.outcome || r == nil || !tt.kept(r) {
 				t.Fatalf("who does not: %+v, record %+v", d.Outcome, r)
@@ -97,23 +97,6 @@ func TestOutdated(t *testing.T) {
 	}
 }
 
-// TestOutdated_before keeps what masters of an earlier release decide.
-func TestOutdated_before(t *testing.T) {
-	b := newBook(t)
-	b.redefine(t, func(e *Entity) {
-		named(e, "rating").Options = []Option{{Value: "warm"}}
-		named(e, "phone").Retired = true
-	})
-	op := Op{Kind: OpCreate, Entity: 16, Record: rid(1), Cells: []Input{{16, TextValue("Acme")}, {18, PhoneValue("+351 21 000")}}}
-	if d := b.under(t, b.schema.Version, levelRetired-1, op); d.Outcome.Kind != Accepted {
-		t.Errorf("a retired field: %+v", d.Outcome)
-	}
-	op.Kind, op.Cells = OpPatch, []Input{{23, ChoiceValue("hot")}}
-	if d := b.under(t, b.schema.Version-1, levelRetired-1, op); d.Outcome.Kind != Rejected {
-		t.Errorf("an option that is gone: %+v", d.Outcome)
-	}
-}
-
 // TestLeaveStage moves a record out of a stage that is no option any more.
 func TestLeaveStage(t *testing.T) {
 	b := newBook(t)
@@ -127,10 +110,7 @@ func TestLeaveStage(t *testing.T) {
 		t.Fatal(err)
 	}
 	move := Op{Kind: OpPatch, Entity: 19, Record: rid(2), Seen: Token{Rev: b.rev}, Cells: []Input{{17, ChoiceValue("shipped")}}}
-	if d := b.under(t, 2, levelRetired-1, move); d.Outcome.Code != CodeTransition {
-		t.Errorf("before level 4: %+v", d.Outcome)
-	}
-	if d := b.under(t, 2, levelRetired, move); d.Outcome.Kind != Accepted {
+	if d := b.under(t, 2, move); d.Outcome.Kind != Accepted {
 		t.Errorf("%+v", d.Outcome)
 	}
 }

@@ -24,14 +24,11 @@ const (
 // EveryEntity is the entity of a right that goes for all that the role has no other for.
 const EveryEntity = "*"
 
-// levelRights is the level of decision logic from which on there are rights.
-const levelRights = 4
-
 func rightEntity() *Entity {
 	reach := func(id FieldID, name, label string) *Field {
 		return field(id, name, label, Choice).with(options("none", "own", "team", "territory", "all"))
 	}
-	return &Entity{ID: EntityRight, Name: "right", Label: "Right", Plural: "Rights", Home: HomeShared, System: true, Level: levelRights, Title: []string{"role", "entity"},
+	return &Entity{ID: EntityRight, Name: "right", Label: "Right", Plural: "Rights", Home: HomeShared, System: true, Title: []string{"role", "entity"},
 		Fields: []*Field{
 			field(RightRole, "role", "Role", Text).with(required).with(indexed).with(longest(64)), field(RightEntity, "entity", "Entity", Text).with(required).with(longest(64)),
 			reach(RightRead, "read", "Read"), reach(RightCreate, "create", "Create"), reach(RightEdit, "edit", "Edit"), reach(RightDelete, "delete", "Delete"),

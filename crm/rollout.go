@@ -7,11 +7,8 @@ const (
 	NodeRollouts FieldID = 42 // those before it: JSON, gzip, base64
 )
 
-// LevelRollout is the level of decision logic from which on plans are applied.
-const LevelRollout = 4
-
 func rolloutFields() []*Field {
-	long := func(f *Field) { f.Level, f.Max = LevelRollout, MaxText }
+	long := func(f *Field) { f.Max = MaxText }
 	return []*Field{field(NodePlan, "plan", "Plan", Text).with(long), field(NodeRollout, "rollout", "Rollout", Text).with(long),
 		field(NodeRollouts, "rollouts", "Earlier rollouts", Text).with(long)}
 }

@@ -2,7 +2,6 @@ package crm
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -58,7 +57,6 @@ type Entity struct {
 	Translations Translations `json:"translations,omitempty"` // what its labels and those of its fields are in other languages
 	Fields       []*Field     `json:"-"`                      // by ID
 	Secret       bool         `json:"-"`                      // nobody is shown its records, nor that there are any
-	Level        uint16       `json:"-"`                      // of decision logic from which on a system entity can be written
 
 	byName map[string]*Field
 	byID   map[FieldID]*Field
@@ -97,7 +95,6 @@ type Field struct {
 	Format   string      `json:"format,omitempty"`    // of a sealed text, checked before it is sealed: FormatIBAN
 	Retired  bool        `json:"retired,omitempty"`   // neither offered nor shown; its values keep
 
-	Level uint16 `json:"-"` // of decision logic from which on a field of a system entity can be set
 }
 
 // An Option is one choice.
@@ -268,19 +265,6 @@ func (s *Schema) checkTargets() error {
 		}
 	}
 	return nil
-}
-
-// at returns the schema as masters know it who decide by a level of decision logic, some of
-// which may be of an earlier release: without the system entities that came later.
-func (s *Schema) at(level uint16) *Schema {
-	later := func(e *Entity) bool { return e.Level > level }
-	if !slices.ContainsFunc(s.Entities, later) {
-		return s
-	}
-	old := &Schema{Version: s.Version, Entities: slices.DeleteFunc(slices.Clone(s.Entities), later), byName: maps.Clone(s.byName), byID: maps.Clone(s.byID)}
-	maps.DeleteFunc(old.byName, func(_ string, e *Entity) bool { return later(e) })
-	maps.DeleteFunc(old.byID, func(_ EntityID, e *Entity) bool { return later(e) })
-	return old
 }
 
 // Entity returns the entity of that name, or nil.

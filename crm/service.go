@@ -17,14 +17,11 @@ const (
 	NodeProgram            FieldID = 39 // version of its program at that answer
 )
 
-// levelServices is the level of decision logic from which on nodes have these fields.
-const levelServices = 4
-
 func serviceFields() []*Field {
 	states := func(f *Field) {
 		f.Options = []Option{{Value: "on"}, {Value: "arriving"}, {Value: "leaving"}, {Value: "off"}}
 	}
-	fields := []*Field{
+	return []*Field{
 		field(NodeURL, "url", "Address for clients", Text).with(longest(300)),
 		field(NodeApplication, "application", "Application role", Choice).with(states),
 		field(NodeApplicationShifted, "application_shifted", "Application clients shifted", Integer),
@@ -38,10 +35,6 @@ func serviceFields() []*Field {
 		field(NodeRestartRefusal, "restart_refusal", "Restart refused because", Text).with(longest(2000)),
 		field(NodeProgram, "program", "Program", Text).with(longest(400)),
 	}
-	for _, f := range fields {
-		f.Level = levelServices
-	}
-	return fields
 }
 
 // acknowledges reports whether a node answers a drain or a restart in this field of its own record.

@@ -8,18 +8,12 @@ const (
 	maxListed  = MaxEncoded - 1<<18 // bytes of a rejected Mutation's ops as text in its note
 )
 
-// levelEncoded is the level from which on a record is judged by its encoding too.
-const levelEncoded = 3
-
 // checkSizes rejects a Mutation that makes a record too large, or a note.
 func (d *decider) checkSizes() error {
 	for _, id := range d.order {
 		if size := d.work[id].valueSize(); size > MaxRecord {
 			return reject(CodeTooLarge, id.String(), "the record would hold %d bytes; at most %d fit", size, MaxRecord)
 		}
-	}
-	if d.env.Level < levelEncoded {
-		return nil
 	}
 	for _, id := range d.order {
 		if size := d.work[id].encodedSize(); size > MaxEncoded {
@@ -71,7 +65,7 @@ func (r *Record) encodedSize() int {
 // that is too long for a record.
 func (d *decider) listed(ops []Op) Value {
 	v := opsText(d.Schema(), ops)
-	if d.env.Level >= levelEncoded && len(v.str) > maxListed {
+	if len(v.str) > maxListed {
 		return Value{}
 	}
 	return v

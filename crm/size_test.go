@@ -7,41 +7,38 @@ import (
 )
 
 // Who joins a set leaves a stamp there: a record whose values are small may outgrow
-// a frame by the names of its authors. The edit that would do that is refused, and
-// masters that still decide as earlier ones did go on to.
+// a frame by the names of its authors. The edit that would do that is refused.
 func TestDecide_NoRecordOutgrowsAFrame(t *testing.T) {
 	by := func(i int) string { return fmt.Sprintf("%05d", i) + strings.Repeat("x", MaxName-5) }
-	for _, level := range []uint16{levelEncoded - 1, levelEncoded} {
-		b := newBook(t)
-		want(t, b.decide(t, 1, 1, create(16, rid(1), txt(16, "a"), txt(17, "north"))), Accepted, "")
-		tags := Cell{Field: 19}
-		var names []string
-		for i := range 3495 {
-			names = append(names, fmt.Sprintf("tag%05d", i))
-			tags.Elems = append(tags.Elems, Stamp{Rev: 1, HLC: 1, Node: 2, Seq: Seq(i), Actor: by(i)})
+	b := newBook(t)
+	want(t, b.decide(t, 1, 1, create(16, rid(1), txt(16, "a"), txt(17, "north"))), Accepted, "")
+	tags := Cell{Field: 19}
+	var names []string
+	for i := range 3495 {
+		names = append(names, fmt.Sprintf("tag%05d", i))
+		tags.Elems = append(tags.Elems, Stamp{Rev: 1, HLC: 1, Node: 2, Seq: Seq(i), Actor: by(i)})
+	}
+	tags.Value, tags.Stamp = ChoicesValue(names...), tags.Elems[0]
+	b.records[rid(1)].set(tags)
+	refused := 0
+	for i := range 20 {
+		b.rev++
+		m := &Mutation{Node: 2, Incarnation: 1, Seq: Seq(i + 4000), Actor: by(i), Ops: []Op{
+			{Kind: OpSetAdd, Entity: 16, Record: rid(1), Cells: []Input{{19, ChoicesValue(fmt.Sprint("tag", i))}}}}}
+		d, err := Decide(b, m, Env{Rev: b.rev, HLC: HLC(i), Home: north})
+		if err != nil {
+			t.Fatal(err)
 		}
-		tags.Value, tags.Stamp = ChoicesValue(names...), tags.Elems[0]
-		b.records[rid(1)].set(tags)
-		refused := 0
-		for i := range 20 {
-			b.rev++
-			m := &Mutation{Node: 2, Incarnation: 1, Seq: Seq(i + 4000), Actor: by(i), Ops: []Op{
-				{Kind: OpSetAdd, Entity: 16, Record: rid(1), Cells: []Input{{19, ChoicesValue(fmt.Sprint("tag", i))}}}}}
-			d, err := Decide(b, m, Env{Rev: b.rev, HLC: HLC(i), Home: north, Level: level})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if d.Outcome.Kind == Rejected {
-				want(t, d, Rejected, CodeTooLarge)
-				refused++
-				continue
-			}
-			b.records[rid(1)] = d.Writes[0]
+		if d.Outcome.Kind == Rejected {
+			want(t, d, Rejected, CodeTooLarge)
+			refused++
+			continue
 		}
-		size := len(AppendRecord(nil, b.records[rid(1)]))
-		if fits := size <= MaxEncoded; fits != (level >= levelEncoded) || fits != (refused > 0) || refused == 20 {
-			t.Errorf("at level %d the record takes %d bytes and %d edits are refused", level, size, refused)
-		}
+		b.records[rid(1)] = d.Writes[0]
+	}
+	size := len(AppendRecord(nil, b.records[rid(1)]))
+	if size > MaxEncoded || refused == 0 || refused == 20 {
+		t.Errorf("the record takes %d bytes and %d edits are refused", size, refused)
 	}
 }
 
@@ -67,7 +64,7 @@ func TestDecide_NoNoteOutgrowsAFrame(t *testing.T) {
 	for i := range 300 {
 		ops = append(ops, patch(30, rid(i), 0, clear...))
 	}
-	d := b.decideIn(t, 1, Env{Home: north, Level: levelEncoded}, ops...)
+	d := b.decideIn(t, 1, Env{Home: north}, ops...)
 	want(t, d, Rejected, CodeNotFound)
 	if size := len(AppendRecord(nil, d.Writes[0])); size > MaxEncoded || d.Writes[0].Value(AttentionMessage).IsNull() {
 		t.Errorf("the note takes %d bytes: %s", size, d.Writes[0].Value(AttentionMessage).Str())
@@ -92,7 +89,7 @@ func TestDecide_NoNoteOfAConflictOutgrowsAFrame(t *testing.T) {
 	}
 	b.records[r.ID], b.rev = r, 5
 	meet := func(seen Rev) Decision {
-		return b.decideIn(t, 2, Env{HLC: 9, Home: north, Level: levelEncoded}, patch(e.ID, r.ID, seen, Input{FirstField, TextValue(text.Str()[1:])}))
+		return b.decideIn(t, 2, Env{HLC: 9, Home: north}, patch(e.ID, r.ID, seen, Input{FirstField, TextValue(text.Str()[1:])}))
 	}
 	want(t, meet(1), Rejected, CodeTooLarge)
 	want(t, meet(5), Accepted, "")

@@ -5,10 +5,6 @@ import (
 	"encoding/binary"
 )
 
-// LevelMerge is the level of decision logic from which on records are merged, and a
-// creation says what its node knew.
-const LevelMerge = 4
-
 // FieldMergedInto is what an edit of a record sets to merge it: the link to the record
 // that stays. No record ever has the field.
 const FieldMergedInto FieldID = 6
@@ -72,9 +68,6 @@ func Survivor(look func(EntityID, RecordID) (*Record, error), e EntityID, id Rec
 
 // survivor is [Survivor] with the working copies.
 func (d *decider) survivor(e EntityID, id RecordID) (*Record, error) {
-	if d.env.Level < LevelMerge {
-		return nil, nil
-	}
 	return Survivor(d.record, e, id)
 }
 
@@ -108,7 +101,7 @@ func (d *decider) lead(r *Record, f *Field) (*Record, error) {
 // leadTouched has the links that the Mutation sets lead to what stands for merged records,
 // before anything follows from them.
 func (d *decider) leadTouched() error {
-	if d.env.Level < LevelMerge || d.env.Rev == Pending {
+	if d.env.Rev == Pending {
 		return nil
 	}
 	for i := range d.touched {
@@ -223,9 +216,6 @@ func sameEdit(a, b Stamp) bool {
 
 // leadAll has the links of a record that comes back lead to what stands for merged ones.
 func (d *decider) leadAll(e *Entity, r *Record) error {
-	if d.env.Level < LevelMerge {
-		return nil
-	}
 	for _, f := range e.Fields {
 		to := r.Value(f.ID).Link()
 		target := d.Schema().Entity(f.Target)

@@ -60,7 +60,7 @@ const (
 	NodeSuffrage FieldID = 24 // of a master: voter, which empty means too, or nonvoter
 	NodeWitness  FieldID = 25 // head of its log of who saw and did what, SIZE:ROOT
 	NodeLease    FieldID = 26 // of the master that leads: until when branches may rely on the rights that they have, signed
-	NodeProtocol FieldID = 27 // newest version of the protocol that its program speaks; empty: one before 4
+	NodeProtocol FieldID = 27 // newest version of the protocol that its program speaks; empty: not reported yet
 )
 
 // Fields of an attention record.
@@ -170,17 +170,17 @@ func systemEntities() []*Entity {
 			field(SiteName, "name", "Name", Text).with(unique).with(searched), field(SiteCity, "city", "City", Text).with(searched),
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Home territory", Text),
 			field(SiteCountry, "country", "Country", Text),
-			field(SiteLeaseHours, "lease_hours", "Lease, in hours", Integer).with(func(f *Field) { f.Level = LevelLease })}},
+			field(SiteLeaseHours, "lease_hours", "Lease, in hours", Integer)}},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: append([]*Field{
 			field(NodeNumber, "number", "Number", Integer).with(numbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			field(NodeSync, "sync_address", "Sync address", Text), field(NodeHTTP, "http_address", "HTTP address", Text),
 			field(NodeStatus, "status", "Status", Choice).with(options("active", "removed")), field(NodeCity, "city", "City", Text),
 			field(NodeRaft, "raft_address", "Raft address", Text),
-			field(NodeSuffrage, "suffrage", "Suffrage", Choice).with(options("voter", "nonvoter")).with(func(f *Field) { f.Level = levelRelays }),
-			field(NodeWitness, "witness", "Witness", Text).with(func(f *Field) { f.Level = levelWitness }),
-			field(NodeLease, "lease", "Lease", Text).with(func(f *Field) { f.Level = LevelLease }),
-			field(NodeProtocol, "protocol", "Protocol", Integer).with(func(f *Field) { f.Level = levelWitness })}, append(serviceFields(), rolloutFields()...)...)},
+			field(NodeSuffrage, "suffrage", "Suffrage", Choice).with(options("voter", "nonvoter")),
+			field(NodeWitness, "witness", "Witness", Text),
+			field(NodeLease, "lease", "Lease", Text),
+			field(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)},
 		attentionEntity(),
 		{ID: EntityPurge, Name: "purge", Label: "Purge", Plural: "Purges", Home: HomeHeadOffice, System: true, Title: []string{"territory"}, Fields: []*Field{
 			field(PurgeSite, "site", "Site", Text).with(required).with(indexed), field(PurgeNode, "node", "Node", Integer).with(required),
@@ -195,14 +195,8 @@ func systemEntities() []*Entity {
 	}
 }
 
-// LevelLease is the level of decision logic from which on masters sign leases.
-const LevelLease = 4
-
-// levelRules is the level of decision logic from which on there are rules.
-const levelRules = 4
-
 func ruleEntity() *Entity {
-	return &Entity{ID: EntityRule, Name: "rule", Label: "Rule", Plural: "Rules", Home: HomeShared, System: true, Level: levelRules, Title: []string{"name"},
+	return &Entity{ID: EntityRule, Name: "rule", Label: "Rule", Plural: "Rules", Home: HomeShared, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			field(RuleName, "name", "Name", Text).with(required).with(searched).with(longest(120)).with(func(f *Field) { f.Unique = true }),
 			field(RuleEntity, "entity", "Entity", Text).with(required).with(indexed),
@@ -214,7 +208,7 @@ func ruleEntity() *Entity {
 }
 
 func mergeEntity() *Entity {
-	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges", Home: HomeRoot, System: true, Level: LevelMerge, Title: []string{"title"}, Fields: []*Field{
+	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges", Home: HomeRoot, System: true, Title: []string{"title"}, Fields: []*Field{
 		field(MergeEntity, "of", "Entity", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
 		field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
 		field(MergeStatus, "status", "Status", Choice).with(required).with(options(statusMerged, statusUndone)),

@@ -77,8 +77,7 @@ const timelineBase = 36
 
 // AppendTo appends the text of t: "timeline-rev", with "-node.incarnation.seq"
 // after it if the reader saw pending edits, or "-node.seq" if the incarnation is
-// not told, and Shown. A token that names no timeline is written as "rev.seq", as
-// version 1 did and as its decided records hold.
+// not told, and Shown. A token that names no timeline is written as "rev.seq".
 func (t Token) AppendTo(dst []byte) []byte {
 	if t.Timeline == 0 {
 		return t.appendSeq(strconv.AppendUint(dst, uint64(t.Rev), 10))
@@ -102,8 +101,8 @@ func (t Token) appendSeq(dst []byte) []byte {
 // String returns what AppendTo appends.
 func (t Token) String() string { return string(t.AppendTo(nil)) }
 
-// ParseToken reads what String wrote, in that form only. The "rev.seq" of
-// version 1 is refused: it does not say which node showed the one and which
+// ParseToken reads what String wrote, in that form only. A token that names
+// no timeline is refused: it does not say which node showed the one and which
 // timeline the other counts in, so it could vouch for what its reader never saw.
 // Errors are of code invalid.
 func ParseToken(s string) (Token, error) {
@@ -111,11 +110,7 @@ func ParseToken(s string) (Token, error) {
 	if ok && t.String() == s {
 		return t, nil
 	}
-	message := "%q is not a record token such as 1z141z3-1204; take the one that a read of the record shows"
-	if isOldToken(s) {
-		message = "%q is a token of an earlier release, which vouches for nothing; read the record again and take the token that it shows now"
-	}
-	return Token{}, &Error{Code: CodeInvalid, Item: "token", Message: fmt.Sprintf(message, clip(s))}
+	return Token{}, &Error{Code: CodeInvalid, Item: "token", Message: fmt.Sprintf("%q is not a record token such as 1z141z3-1204; take the one that a read of the record shows", clip(s))}
 }
 
 func parseToken(s string) (Token, bool) {
@@ -136,14 +131,6 @@ func parseToken(s string) (Token, bool) {
 		p.bad = p.bad || t.Node == 0
 	}
 	return t, !p.bad && t.Timeline != 0
-}
-
-func isOldToken(s string) bool {
-	rev, seq, ok := strings.Cut(s, ".")
-	var p tokenParser
-	p.number(rev, 10, 63)
-	p.number(seq, 10, 63)
-	return ok && !p.bad
 }
 
 // A tokenParser reads the numbers of a token; the first bad one sticks.

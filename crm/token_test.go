@@ -37,7 +37,7 @@ func TestToken_Text(t *testing.T) {
 		"10-1204-3.7":        {Timeline: 36, Rev: 1204, Node: 3, Seq: 7},
 		"10-1204-3.2.7":      {Timeline: 36, Rev: 1204, Node: 3, Incarnation: 2, Seq: 7},
 		"10-1204-3.2.7-33.5": {Timeline: 36, Rev: 1204, Node: 3, Incarnation: 2, Seq: 7, Shown: "-33.5"},
-		"1204.7":             {Rev: 1204, Node: 3, Seq: 7}, // what version 1 wrote
+		"1204.7":             {Rev: 1204, Node: 3, Seq: 7}, // no timeline is named
 		"0.0":                {},
 		"1-12-4294967295.9":  {Timeline: 1, Rev: 12, Node: 1<<32 - 1, Seq: 9},
 	} {
@@ -56,8 +56,9 @@ func TestToken_HasOneForm(t *testing.T) {
 	}
 }
 
-func TestToken_OfVersionOneIsRefusedWithAdvice(t *testing.T) {
-	for s, want := range map[string]string{"1204.7": "read the record again", "0.0": "read the record again", "nonsense": "1z141z3-1204", "1204.x": "1z141z3-1204"} {
+func TestToken_WithoutATimelineIsRefused(t *testing.T) {
+	const want = "such as 1z141z3-1204; take the one that a read of the record shows"
+	for _, s := range []string{"1204.7", "0.0", "nonsense", "1204.x"} {
 		if _, err := ParseToken(s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q in it", s, err, want)
 		}

@@ -281,9 +281,6 @@ func (d *decider) takeNote(r, parent *Record) *Record {
 
 // moveMerges takes what remembers merges into r, and into what was merged so, to where r is.
 func (d *decider) moveMerges(r *Record) error {
-	if d.env.Level < LevelMerge {
-		return nil
-	}
 	e := d.Schema().EntityByID(EntityMerge)
 	ids := []string{r.ID.String()}
 	for i := 0; i < len(ids); i++ {

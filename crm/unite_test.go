@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// atMerge is the Env of a decision of the level that merges, after what came before.
-func atMerge(hlc HLC) Env { return Env{HLC: hlc, Home: north, Level: LevelMerge} }
+// atMerge is the Env of a decision after what came before.
+func atMerge(hlc HLC) Env { return Env{HLC: hlc, Home: north} }
 
 func seen(op Op, rev Rev) Op { op.Seen = Token{Rev: rev}; return op }
 
@@ -207,9 +207,6 @@ func TestMerge_Refused(t *testing.T) {
 	want(t, b.merge(t, 1, 1, 1), Rejected, CodeInvalid)
 	want(t, b.merge(t, 1, 1, 99), Rejected, CodeNotFound)
 	want(t, b.decideIn(t, 1, atMerge(10), MergeOp(16, rid(2), rid(1), Token{}), patch(16, rid(1), b.rev, txt(22, "x"))), Rejected, CodeInvalid)
-	old := atMerge(10)
-	old.Level = 3
-	want(t, b.decideIn(t, 1, old, MergeOp(16, rid(2), rid(1), Token{})), Rejected, CodeUnknownField)
 	env := atMerge(10)
 	env.Writable = func(t TerritoryID) bool { return t == south }
 	want(t, b.decideIn(t, 1, env, MergeOp(16, rid(2), rid(1), Token{})), Rejected, CodeTerritory)

@@ -68,17 +68,11 @@ func DecodeWithheld(b []byte) (Withheld, error) {
 	return w, nil
 }
 
-// levelDamaged is the level from which on branches withhold what was damaged.
-const levelDamaged = 3
-
 // DecideWithheld is [Decide] for a Withheld: always a rejection, with a note on
 // the attention list of the author's home. Who the author was and what the edit
 // changed is not known any more.
 func DecideWithheld(v View, w Withheld, env Env) (Decision, error) {
 	d := newDecider(v, &Mutation{Node: w.Node, Incarnation: w.Incarnation, Seq: w.Seq, Prev: w.Prev}, env)
-	why := "its content was purged from its branch before the masters, restored from a backup, asked for it again; make the edit anew if it still matters"
-	if env.Level >= levelDamaged {
-		why = "no master had it, and its content is gone from its branch: it was purged, or its bytes were damaged; make the edit anew if it still matters"
-	}
+	why := "no master had it, and its content is gone from its branch: it was purged, or its bytes were damaged; make the edit anew if it still matters"
 	return d.rejected(&rejection{why: Error{Code: CodeWithheld, Item: fmt.Sprintf("edit %d of node %d", w.Seq, w.Node), Message: why}})
 }

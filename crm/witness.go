@@ -6,11 +6,6 @@ import (
 	"strings"
 )
 
-// levelWitness is the level from which on a node tells, in its own record, the head
-// of its log of who saw and did what. So the masters have it when somebody changes the
-// log on the node's disk.
-const levelWitness = 4
-
 // CodeTampered is the code of a log that is not what it was.
 const CodeTampered Code = "audit_tampered"
 

@@ -154,7 +154,7 @@ func (c *Cluster) add(name string, role auth.Role, site string, place wan.Site) 
 func (c *Cluster) settings(m *Member, n int) node.Settings {
 	s := node.DefaultSettings()
 	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Place.City, m.Place.Country
-	s.Listen, s.Protocol = node.Addresses{HTTP: m.Name + wanHTTP}, c.opts.Protocol
+	s.Listen = node.Addresses{HTTP: m.Name + wanHTTP}
 	s.WAN.Every = c.opts.ProbeEvery
 	s.WebProxy = c.opts.Virtual // other machines are in this process
 	if !c.opts.Virtual {

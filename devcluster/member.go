@@ -28,6 +28,7 @@ type Member struct {
 
 	mu       sync.Mutex // protects the rest
 	settings node.Settings
+	protocol uint16 // see Install
 	host     *wansim.Host
 	node     *node.Node // nil while down
 	leaving  bool       // Run is meant to end
@@ -40,6 +41,7 @@ type Member struct {
 // env returns the world as this node sees it.
 func (m *Member) env(h *wansim.Host) node.Env {
 	env := m.c.env
+	env.Protocol = m.protocol
 	env.Dial = h.Dial
 	env.Listen = func(addr string) (net.Listener, error) {
 		_, port, err := net.SplitHostPort(addr)
@@ -206,12 +208,12 @@ func (m *Member) API() (httpapi.Node, error) {
 	return n.API(), nil
 }
 
-// Hold holds the node at a version of the protocol, 0 for the newest, from its
-// next start on: it then acts as a program that knows no newer one.
-func (m *Member) Hold(protocol uint16) {
+// Install has the node act, from its next start on, as a program that supports the
+// protocol up to the given version; 0 is syncproto.MaxVersion.
+func (m *Member) Install(protocol uint16) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.settings.Protocol = protocol
+	m.protocol = protocol
 }
 
 // Follows reports whether the node joined as a master without a vote, and was not

@@ -18,7 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -136,7 +135,7 @@ func (d *desk) far(seen crm.Token, op crm.Op) crm.Outcome {
 	defer d.mu.Unlock()
 	op.Seen = seen
 	d.seq++
-	m := crm.Request{Actor: "far", Intent: "far", Ops: []crm.Op{op}}.Mutation(farNode, deskLineage, true)
+	m := crm.Request{Actor: "far", Intent: "far", Ops: []crm.Op{op}}.Mutation(farNode, deskLineage)
 	m.Seq, m.HLC = d.seq, crm.NewHLC(d.now.UnixMilli())
 	o, err := d.decide(m)
 	must(d.tb, err)
@@ -147,7 +146,7 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.now = d.now.Add(time.Second)
-	m := req.Mutation(deskNode, deskLineage, true)
+	m := req.Mutation(deskNode, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	if len(crm.AppendMutation(nil, m)) > crm.MaxMutation {
 		return crm.Receipt{}, &crm.Error{Code: crm.CodeTooLarge, Message: "the edit is over 64 KiB"}
@@ -169,7 +168,7 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 }
 
 func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
-	m := req.Mutation(deskNode, deskLineage, true)
+	m := req.Mutation(deskNode, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	err = d.base.View(func(tx *store.Tx) error {
 		if dec, err = crm.Decide(tx, m, deskEnv(crm.Pending, m.HLC)); err == nil && !dec.Outcome.Stands() {
@@ -181,7 +180,7 @@ func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err er
 }
 
 func deskEnv(rev crm.Rev, at crm.HLC) crm.Env {
-	return crm.Env{Rev: rev, HLC: at, Home: deskTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}}
+	return crm.Env{Rev: rev, HLC: at, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
 }
 
 // decide is the master's part.
@@ -224,7 +223,7 @@ func (d *desk) overlay(m *crm.Mutation) error {
 			if err != nil {
 				return err
 			}
-			if dec, err = crm.Decide(rd, m, crm.Env{Rev: crm.Pending, HLC: m.HLC, Site: "lisbon", Home: deskTerritory, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}}); err != nil {
+			if dec, err = crm.Decide(rd, m, crm.Env{Rev: crm.Pending, HLC: m.HLC, Site: "lisbon", Home: deskTerritory, Lineage: deskLineage, Business: rule.Business{}}); err != nil {
 				return err
 			}
 			if o := dec.Outcome; o.Kind == crm.Rejected {

@@ -13,7 +13,7 @@
 // and "timeline-rev-node.seq" while an edit of the record that was taken at that
 // node waits for the master. It may be sent to any node: what it says of pending
 // edits counts at the node that gave it, and its rev in its timeline and up to
-// the restore that ended it. The "rev.seq" of earlier releases is refused.
+// the restore that ended it.
 //
 // # Writing
 //

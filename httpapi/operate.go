@@ -41,7 +41,7 @@ type NodeText struct {
 	Sync      string     `json:"sync_address,omitempty"`
 	HTTP      string     `json:"http_address,omitempty"`
 	Raft      string     `json:"raft_address,omitempty"`
-	Protocol  uint16     `json:"protocol,omitempty"` // the newest version that it speaks; absent: one before 4
+	Protocol  uint16     `json:"protocol,omitempty"` // the newest version that it speaks; absent: not reported yet
 	Self      bool       `json:"self,omitempty"`     // the node that answers
 	State     string     `json:"state,omitempty"`    // by gossip: alive, suspect, dead or left
 	RTTMillis float64    `json:"rtt_ms,omitempty"`   // from here; absent: unmeasured

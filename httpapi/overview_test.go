@@ -11,7 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/crm/sample"
-	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -146,11 +145,11 @@ func (d *desk) fillWith(data *sample.Data, records int) {
 				if more = ok; !ok {
 					break
 				}
-				m := req.Mutation(farNode, deskLineage, true)
+				m := req.Mutation(farNode, deskLineage)
 				d.seq++
 				rev++
 				m.Seq, m.HLC = d.seq, crm.NewHLC(d.now.UnixMilli())
-				dec, derr := crm.Decide(tx, m, crm.Env{Rev: rev, HLC: m.HLC, Home: deskTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}})
+				dec, derr := crm.Decide(tx, m, crm.Env{Rev: rev, HLC: m.HLC, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}})
 				if err = derr; err == nil && dec.Outcome.Kind != crm.Accepted {
 					err = fmt.Errorf("%s: %s", req.Intent, dec.Outcome.Message)
 				}

@@ -70,14 +70,14 @@ func (o *office) Commit(_ context.Context, req crm.Request) (crm.Receipt, error)
 			return crm.Receipt{}, err
 		}
 	}
-	m := req.Mutation(2, lineage, true)
+	m := req.Mutation(2, lineage)
 	m.Seq, m.HLC = o.seq+1, crm.NewHLC(noon.UnixMilli()+int64(o.seq))
 	err := o.base.Update(func(tx *store.Tx) error {
 		rev, err := tx.Rev()
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Lineage: lineage, Level: crm.LevelMerge})
+		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Lineage: lineage})
 		if err != nil {
 			return err
 		}

@@ -42,7 +42,7 @@ type mark struct {
 }
 
 // accumulate takes the SHA-256 of timeline, Rev, the digest of every territory
-// and the state of every node, and from level 2 on of lineage, level and backup.
+// and the state of every node, and of lineage, level and backup.
 func accumulate(tx *store.Tx, rev crm.Rev) (sum Accumulator, err error) {
 	t, err := tx.Timeline()
 	if err != nil {
@@ -70,11 +70,10 @@ func accumulate(tx *store.Tx, rev crm.Rev) (sum Accumulator, err error) {
 	return sum, nil
 }
 
-// sumUp adds what a master of the first release does not know of, once there is
-// none.
+// sumUp adds the lineage, the active version and the last backup.
 func sumUp(h io.Writer, tx *store.Tx) error {
 	level, err := session.LevelIn(tx)
-	if err != nil || level < levelTimelines {
+	if err != nil {
 		return err
 	}
 	l, err := tx.Lineage()

@@ -9,13 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/session"
 )
 
-const (
-	// levelWitness is the level from which on nodes tell the head of their witness, and which
-	// version they speak.
-	levelWitness = 4
-	// witnessEvery is the least time between two heads: every branch hears of each.
-	witnessEvery = time.Hour
-)
+// witnessEvery is the least time between two heads: every branch hears of each.
+const witnessEvery = time.Hour
 
 // announce makes this master's own record say where it is reached now, and how far its witness
 // is: every branch then holds a head that the master could not take back. It can do so only
@@ -25,10 +20,7 @@ func (m *Master) announce(ctx context.Context) error {
 	if id, _, _ := m.ledger.leader(); !listed || !n.Active || id == "" {
 		return nil
 	}
-	witness, err := m.tellable(n)
-	if err != nil {
-		return err
-	}
+	witness := m.tellable(n)
 	var cells []crm.Input
 	for _, c := range []struct {
 		field    crm.FieldID
@@ -38,11 +30,7 @@ func (m *Master) announce(ctx context.Context) error {
 			cells = append(cells, crm.Input{Field: c.field, Value: crm.TextValue(c.now)})
 		}
 	}
-	level, err := m.level()
-	if err != nil {
-		return err
-	}
-	if level >= levelWitness && n.Protocol != m.cfg.Protocol {
+	if n.Protocol != m.cfg.Protocol {
 		cells = append(cells, crm.Input{Field: crm.NodeProtocol, Value: crm.IntegerValue(int64(m.cfg.Protocol))})
 	}
 	if len(cells) == 0 {
@@ -60,14 +48,9 @@ func (m *Master) announce(ctx context.Context) error {
 
 // tellable returns the head of this master's witness, or the one that was told while that is
 // not long ago.
-func (m *Master) tellable(own session.NodeFacts) (head string, err error) {
-	head = own.Witness
+func (m *Master) tellable(own session.NodeFacts) string {
 	if m.cfg.Witness == nil || m.cfg.Now().Sub(own.Told) < witnessEvery {
-		return head, nil
+		return own.Witness
 	}
-	level, err := m.level()
-	if err == nil && level >= levelWitness {
-		head = cmp.Or(m.cfg.Witness(), head)
-	}
-	return head, err
+	return cmp.Or(m.cfg.Witness(), own.Witness)
 }

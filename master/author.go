@@ -122,26 +122,19 @@ func (m *Master) judge(req crm.Request, priced bool) (dec crm.Decision, err erro
 		if err != nil {
 			return err
 		}
-		lineage, named, err := speech(tx)
+		lineage, err := tx.Lineage()
 		if err != nil {
 			return err
 		}
-		mut := req.Mutation(m.node, lineage, named)
+		mut := req.Mutation(m.node, lineage)
 		mut.Seq, mut.Schema = crm.Seq(crm.Pending), tx.Schema().Version
-		level, err := session.LevelIn(tx)
-		if err != nil {
-			return err
-		}
-		if err := m.knownTo(tx, level, req.Ops); err != nil {
-			return err
-		}
 		now := crm.NewHLC(m.millis())
 		if priced {
 			if mut.Ops, err = trade.Priced(tx, mut.Ops, now); err != nil {
 				return err
 			}
 		}
-		dec, err = crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Level: m.cfg.Protocol, Business: rule.At(level)})
+		dec, err = crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Business: rule.Business{}})
 		if err != nil {
 			return err
 		}
@@ -151,39 +144,6 @@ func (m *Master) judge(req crm.Request, priced bool) (dec crm.Decision, err erro
 		return nil
 	})
 	return dec, err
-}
-
-// knownTo refuses ops that masters of an earlier release do not understand, and fields of a kind
-// that some replica cannot read. While the cluster is founded no replica is waited for: one that has
-// joined already has had no time to say what it reads.
-func (m *Master) knownTo(tx *store.Tx, level uint16, ops []crm.Op) error {
-	for _, op := range ops {
-		if needs(tx.Schema(), &op) > level {
-			return &crm.Error{Code: crm.CodeUnavailable, Message: "not every master knows it yet: upgrade all of them"}
-		}
-		if !op.DefinesOpaque() || m.unfounded.Load() {
-			continue
-		}
-		known, slowest, err := m.shared(tx)
-		if err != nil {
-			return err
-		}
-		if known < crm.LevelSealed {
-			return &crm.Error{Code: crm.CodeUnavailable, Message: fmt.Sprintf("node %d cannot read sealed fields and files yet: upgrade its program, or remove it with `tradepost node decommission %d`", slowest, slowest)}
-		}
-	}
-	return nil
-}
-
-// needs returns the level that masters need for the op.
-func needs(s *crm.Schema, op *crm.Op) (level uint16) {
-	if e := s.EntityByID(op.Entity); e != nil {
-		level = e.Level
-	}
-	if op.DefinesOpaque() {
-		level = max(level, crm.LevelSealed)
-	}
-	return level
 }
 
 func (a *author) commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {

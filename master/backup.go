@@ -143,10 +143,6 @@ func (m *Master) Announce(ctx context.Context, b BackupInfo) error {
 // announceable judges a backup by what this master holds.
 func (m *Master) announceable(b BackupInfo) error {
 	return m.ledger.db().View(func(tx *store.Tx) error {
-		level, err := session.LevelIn(tx)
-		if err != nil {
-			return err
-		}
 		timeline, err := tx.Timeline()
 		if err != nil {
 			return err
@@ -155,8 +151,6 @@ func (m *Master) announceable(b BackupInfo) error {
 		switch {
 		case err != nil:
 			return err
-		case level < levelBackups:
-			return &crm.Error{Code: crm.CodeUnavailable, Op: "announce backup", Message: "not every master knows of backups yet; the file is good: announce it when the upgrade is done"}
 		case b.Cluster != m.id.Cluster:
 			return b.foreign("announce backup", m.id.Cluster)
 		case b.Timeline != timeline || b.Rev > head:
@@ -172,11 +166,7 @@ func (f *FSM) backup(e BackupEntry) (Verdict, error) {
 	if err != nil {
 		return Verdict{}, err
 	}
-	level, err := session.LevelIn(f.tx)
-	if err != nil {
-		return Verdict{}, err
-	}
-	if e.Timeline != timeline || e.Rev > f.rev || level < levelBackups {
+	if e.Timeline != timeline || e.Rev > f.rev {
 		return Verdict{Err: &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", e.Rev), Message: "the backup is not of what the masters hold now"}}, nil
 	}
 	last, err := session.BackupIn(f.tx)

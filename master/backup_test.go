@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -110,23 +109,9 @@ func TestBackup_WrongOnesAreNotAnnounced(t *testing.T) {
 	})
 }
 
-// A cluster in which a master may not know of backups logs no announcement: that
-// one could not read it.
-func TestBackup_IsNotAnnouncedBeforeEveryMasterKnows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 1, func(_ int, c *Config) { c.Protocol = 1 })
-		_, b := r.saveBackup(r.leader())
-		if err := r.leader().Announce(t.Context(), b); crm.CodeOf(err) != crm.CodeUnavailable {
-			t.Errorf("announced at level 1: %v", err)
-		}
-	})
+func TestFSM_KeepsTheAnnouncedBackup(t *testing.T) {
 	b := newBench(t)
-	e := BackupEntry{Timeline: 7, Rev: 1, TakenMillis: 5}
-	if v := b.apply(e); crm.CodeOf(v.Err) != crm.CodeInvalid {
-		t.Errorf("logged at level 1: %+v", v)
-	}
-	b.must(ActivateEntry{levelBackups})
-	b.must(e)
+	b.must(BackupEntry{Timeline: 7, Rev: 1, TakenMillis: 5})
 	if got, err := session.BackupIn(b.tx); err != nil || got != (session.Covered{Rev: 1, Millis: 5}) {
 		t.Errorf("kept %+v, %v", got, err)
 	}
@@ -163,7 +148,8 @@ func TestVerifyBackup_RefusesDamage(t *testing.T) {
 			"it says another rev":        {says(func(b *BackupInfo) { b.Rev++ }), crm.CodeCorrupt},
 			"it says another state":      {says(func(b *BackupInfo) { b.State = b.SHA256 }), crm.CodeCorrupt},
 			"it says another cluster":    {says(func(b *BackupInfo) { b.Cluster = "c2" }), crm.CodeCorrupt},
-			"a newer format":             {says(func(b *BackupInfo) { b.Format = 2 }), crm.CodeFormat},
+			"a newer format":             {says(func(b *BackupInfo) { b.Format++ }), crm.CodeFormat},
+			"an older format":            {says(func(b *BackupInfo) { b.Format-- }), crm.CodeFormat},
 			"a level nobody knows yet":   {says(func(b *BackupInfo) { b.Level = syncproto.MaxVersion + 1 }), syncproto.CodeVersion},
 			"it was left as it was made": {whole, ""},
 		} {

@@ -40,7 +40,7 @@ type BackupInfo struct {
 }
 
 const (
-	backupFormat = 1
+	backupFormat = 2
 	backupMagic  = "TPBACKUP"
 	trailerEnd   = 4 + 4 + len(backupMagic)
 	maxTrailer   = 64 << 10
@@ -107,7 +107,10 @@ func ReadBackup(path string) (b BackupInfo, err error) {
 	if err := json.Unmarshal(text, &b); err != nil {
 		return b, damagedBackup(path, "its description cannot be read: %v", err)
 	}
-	if b.Format != backupFormat {
+	if b.Format < backupFormat {
+		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("its format is version %d and this program reads only %d; restore it with the build that wrote it", b.Format, backupFormat)}
+	}
+	if b.Format > backupFormat {
 		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format %d was written by a newer tradepost; upgrade this one", b.Format)}
 	}
 	if b.Size != size-int64(trailerEnd)-n {

@@ -17,21 +17,17 @@ type batch struct {
 	chain   crm.ChainHash // after the last
 	lineage crm.Lineage
 	schema  crm.Rev // version of the schema that the Mutations are made under
-	named   bool    // they name their Timeline
-	knew    crm.Rev // up to which this master knows the records; 0: not every master reads that
+	knew    crm.Rev // up to which this master knows the records
 }
 
 func (a *author) newBatch() (*batch, error) {
 	b := &batch{sub: session.Submission{Node: a.m.node, Incarnation: a.incarnation, First: a.next}, chain: a.chain}
 	err := a.m.ledger.db().View(func(tx *store.Tx) (err error) {
 		b.schema = tx.Schema().Version
-		if b.lineage, b.named, err = speech(tx); err != nil {
+		if b.lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
-		level, err := session.LevelIn(tx)
-		if err == nil && level >= crm.LevelMerge {
-			b.knew, err = tx.Rev()
-		}
+		b.knew, err = tx.Rev()
 		return err
 	})
 	return b, err
@@ -70,7 +66,7 @@ func (a *author) gather(b *batch, first *intake) {
 }
 
 func (a *author) encode(b *batch, in *intake) []byte {
-	m := in.request.Mutation(a.m.node, b.lineage, b.named)
+	m := in.request.Mutation(a.m.node, b.lineage)
 	m.Incarnation, m.Seq, m.Prev, m.HLC = a.incarnation, a.next+crm.Seq(len(b.intakes)), b.chain, a.m.clock.Tick()
 	m.Schema = b.schema
 	m.Knew(b.knew)

@@ -54,7 +54,7 @@ func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := m.ledger.waitIndex(ctx, activated); err != nil { // requests are judged by the level in the file
+	if err := m.ledger.waitIndex(ctx, activated); err != nil {
 		return err
 	}
 	for _, req := range init.requests(m) {
@@ -106,9 +106,7 @@ func (m *Master) cluster() (id string, err error) {
 	return id, err
 }
 
-// outstanding returns those of the ops that are still to be done and that masters know which speak the
-// version of this one. tendStock adds the others, once the cluster speaks a newer version. A part of a
-// request is there if another release, which divided them otherwise, was interrupted.
+// outstanding returns those of the ops that are still to be done.
 func (m *Master) outstanding(ops []crm.Op) (out []crm.Op, err error) {
 	err = m.ledger.db().View(func(tx *store.Tx) error {
 		for _, op := range ops {
@@ -116,7 +114,7 @@ func (m *Master) outstanding(ops []crm.Op) (out []crm.Op, err error) {
 			if err != nil {
 				return err
 			}
-			if (there == nil || op.Kind != crm.OpCreate) && needs(tx.Schema(), &op) <= m.cfg.Protocol {
+			if there == nil || op.Kind != crm.OpCreate {
 				out = append(out, op)
 			}
 		}

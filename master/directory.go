@@ -6,7 +6,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/match"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -31,11 +30,8 @@ type site struct {
 // env is what a decision on a Mutation of the member depends on besides records.
 func (w *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e crm.Env, err error) {
 	e = crm.Env{Rev: rev, HLC: hlc, Site: w.site, Home: w.home, Writable: w.writable, Admin: w.master}
-	if e.Lineage, err = tx.Lineage(); err != nil {
-		return e, err
-	}
-	e.Level, err = session.LevelIn(tx)
-	e.Business, e.Matcher = rule.At(e.Level), match.At(e.Level)
+	e.Lineage, err = tx.Lineage()
+	e.Business, e.Matcher = rule.Business{}, match.Matcher{}
 	return e, err
 }
 

@@ -23,7 +23,7 @@ const MaxEntry = 256 << 10
 //	4 activate  level
 //	5 reports   list of (node ‖ cursor ‖ low base ‖ seen)
 //	6 trim      rev
-//	7 freeze    node ‖ reason text ‖ at, from level 3 on
+//	7 freeze    node ‖ reason text ‖ at
 //	8 timeline  timeline ‖ cluster text ‖ node ‖ received ‖ site, city, country, raft, sync, http: 6 texts
 //	9 backup    timeline ‖ rev ‖ raft index ‖ taken ‖ size ‖ SHA-256 32 bytes
 //	10 thaw     node ‖ at ‖ actor text
@@ -31,7 +31,7 @@ const MaxEntry = 256 << 10
 //
 // Numbers are uvarints in the shortest form; a list is its count and its
 // elements; a text or blob is its length and its bytes; received, seen, taken and at
-// are Unix milliseconds, offset is milliseconds. 9 came with level 2, 10 with 3, 11 with 4.
+// are Unix milliseconds, offset is milliseconds.
 const (
 	kindPush     = 1
 	kindAdmit    = 2
@@ -222,9 +222,6 @@ func (e TrimEntry) appendBody(b []byte) []byte {
 
 func (e FreezeEntry) appendBody(b []byte) []byte {
 	b = appendText(appendNumbers(append(b, kindFreeze), uint64(e.Node)), e.Reason)
-	if e.AtMillis == 0 {
-		return b
-	}
 	return appendNumbers(b, uint64(e.AtMillis))
 }
 
@@ -288,11 +285,7 @@ func (r *reader) entry(kind byte) Entry {
 	case kindTrim:
 		return TrimEntry{Rev: r.rev()}
 	case kindFreeze:
-		e := FreezeEntry{Node: r.node(), Reason: r.text()}
-		if len(r.b) > 0 {
-			e.AtMillis = r.instant()
-		}
-		return e
+		return FreezeEntry{Node: r.node(), Reason: r.text(), AtMillis: r.millis()}
 	case kindThaw:
 		return ThawEntry{Node: r.node(), AtMillis: r.instant(), Actor: r.text()}
 	case kindPolicy:

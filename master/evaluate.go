@@ -122,18 +122,14 @@ func (f *FSM) judge(n *store.NodeState, e PushEntry, raw []byte) (Decided, Verdi
 	case m.Node != e.Node || m.Seq == 0:
 		return Decided{}, refuse(crm.CodeInvalid, "push", e.Node, fmt.Sprintf("it pushed edit %d of node %d", m.Seq, m.Node)), nil
 	}
-	level, err := session.LevelIn(f.tx)
-	if err != nil || m.version() > level {
-		return Decided{}, refuse(crm.CodeInvalid, "push", e.Node, fmt.Sprintf("edit %d is written in a version that not every master reads yet", m.Seq)), err
-	}
-	d, err := f.take(n, e, m, who, level)
+	d, err := f.take(n, e, m, who)
 	return d, Verdict{}, err
 }
 
 // take decides the Mutation that is chained to the last one. Its number is the next
-// one, or from levelThaw on a higher one: a disk that was renumbered has given those
+// one, or a higher one: a disk that was renumbered has given those
 // between to edits that have others now.
-func (f *FSM) take(n *store.NodeState, e PushEntry, m *mutation, who *member, level uint16) (Decided, error) {
+func (f *FSM) take(n *store.NodeState, e PushEntry, m *mutation, who *member) (Decided, error) {
 	d := Decided{Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq}}
 	switch {
 	case e.Incarnation != n.Incarnation:
@@ -144,7 +140,7 @@ func (f *FSM) take(n *store.NodeState, e PushEntry, m *mutation, who *member, le
 		return d, nil
 	case m.Seq <= n.LastSeq:
 		return f.repeat(n, m, e.ReceivedMillis)
-	case m.Seq > n.LastSeq+1 && (m.Prev != n.LastHash || level < levelThaw):
+	case m.Seq > n.LastSeq+1 && m.Prev != n.LastHash:
 		d.Gap = n.LastSeq + 1
 		return d, nil
 	case m.Prev != n.LastHash:

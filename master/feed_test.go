@@ -186,7 +186,7 @@ func TestFeed_ResendsWhatWasAskedFor(t *testing.T) {
 		b.until(m.ledger.head())
 		delete(b.base, store.RecordKey{Entity: entityAccount, ID: id}) // a disk error
 		h := b.hello()
-		h.ProtoMax, h.Resend = 2, []crm.TerritoryID{territory(r, "north")} // from version 3 on it asks for a repair
+		h.Resend = []crm.TerritoryID{territory(r, "north")}
 		if _, err := b.dial(m, h); err != nil {
 			t.Fatal(err)
 		}
@@ -261,7 +261,7 @@ func (f stubFeed) step(t *testing.T) (batch *syncproto.Batch) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if raw, err := syncproto.AppendFrame(nil, syncproto.MaxVersion, batch); err != nil || len(raw) > syncproto.MaxFrame {
+	if raw, err := syncproto.AppendFrame(nil, batch); err != nil || len(raw) > syncproto.MaxFrame {
 		t.Fatalf("a batch of %d bytes: %v", len(raw), err)
 	}
 	f.Sent(batch)

@@ -15,10 +15,6 @@ import (
 // The log says so, so that all masters refuse its edits alike, until somebody has
 // thawed it for one of the disks.
 
-// levelThaw is the level from which on a freeze says when it was, a node can be
-// thawed, and its numbers may leave some out.
-const levelThaw = session.VersionThaw
-
 // fork freezes a node whose numbers name two Mutations: its disk was cloned, or
 // rolled back without being noticed.
 func (f *FSM) fork(n *store.NodeState, m *mutation, atMillis int64) (Decided, error) {
@@ -67,15 +63,7 @@ func (f *FSM) setFrozen(op string, node crm.NodeID, reason string, atMillis int6
 
 // Freeze refuses a node's edits from now on. Only the leader can.
 func (m *Master) Freeze(ctx context.Context, n crm.NodeID, reason string) error {
-	s, err := m.standing(n)
-	if err != nil {
-		return err
-	}
-	e := FreezeEntry{Node: n, Reason: reason}
-	if s.Level >= levelThaw {
-		e.AtMillis = m.millis()
-	}
-	_, _, err = m.ledger.propose(ctx, e)
+	_, _, err := m.ledger.propose(ctx, FreezeEntry{Node: n, Reason: reason, AtMillis: m.millis()})
 	return err
 }
 
@@ -98,8 +86,6 @@ func (m *Master) Thaw(ctx context.Context, actor string, n crm.NodeID) error {
 		return &crm.Error{Code: crm.CodeNotFound, Op: op, Item: item, Message: "the cluster has no such node, or it has never come; tradepost node list shows them"}
 	case s.State.Frozen == "" && s.Facts.Role == auth.RoleMaster:
 		return &crm.Error{Code: crm.CodeGuard, Op: op, Item: item, Message: "it is a master, and not frozen: there is nothing to thaw"}
-	case s.Level < levelThaw:
-		return &crm.Error{Code: crm.CodeUnavailable, Op: op, Item: item, Message: "masters of which one runs an older release cannot thaw; upgrade them all, then run the command again. Until then the edits wait on their disks"}
 	}
 	if _, _, err = m.ledger.propose(ctx, ThawEntry{Node: n, AtMillis: m.millis(), Actor: actor}); err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -14,7 +13,7 @@ import (
 )
 
 // A disk that was renumbered leaves out numbers: the chain hash tells that nothing
-// is missing. Masters of which some do not know that wait for the number between.
+// is missing.
 func TestFSM_NumbersMayBeLeftOut(t *testing.T) {
 	b := newBench(t)
 	c := first()
@@ -22,10 +21,6 @@ func TestFSM_NumbersMayBeLeftOut(t *testing.T) {
 	further := *c
 	further.seq += 5
 	raw := further.mutation(territoryOp("two"))
-	if d := b.must(c.push(raw)); d[0].Gap != 2 {
-		t.Errorf("below level %d: %+v", levelThaw, d)
-	}
-	b.must(ActivateEntry{Level: levelThaw})
 	lost := further
 	if d := b.must(c.push(lost.mutation(territoryOp("three")))); d[0].Gap != 2 {
 		t.Errorf("chained to one that never came: %+v", d)
@@ -89,7 +84,6 @@ func TestThaw_LetsOneDiskIn(t *testing.T) {
 		b.push(1, b.mutation(createAccount(newID(), "original", "north")))
 		want[*syncproto.Pushed](b)
 		b.hangUp()
-		r.waitFor("level 3", func() bool { s, err := m.standing(1); return err == nil && s.Level >= levelThaw })
 		if err := errors.Join(m.Freeze(t.Context(), b.hello().Node, "test"), m.Thaw(t.Context(), "ana", b.hello().Node)); err != nil {
 			t.Fatal(err)
 		}
@@ -162,19 +156,6 @@ func TestMembers_HeardOfEachOther(t *testing.T) {
 		}
 		if !heard(leader, follower.Master.node) || !heard(follower, leader.Master.node) {
 			t.Error("masters that ask each other every two seconds have not heard of each other")
-		}
-	})
-}
-
-// Masters of which one may not know of thaws refuse: they could not tell the disk where
-// the histories part.
-func TestThaw_NotBeforeEveryMasterCan(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 1, func(_ int, c *Config) { c.Protocol = levelThaw - 1 })
-		b := r.branch("warsaw", "Warsaw")
-		b.connect(r.leader())
-		if err := r.leader().Thaw(t.Context(), "ana", b.hello().Node); crm.CodeOf(err) != crm.CodeUnavailable {
-			t.Errorf("thawed below level %d: %v", levelThaw, err)
 		}
 	})
 }

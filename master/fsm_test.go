@@ -496,10 +496,10 @@ func TestFSM_KeepsReportsTrimsAndLevels(t *testing.T) {
 	if n := b.node(1); n.Cursor != 3 || n.LowBase != 2 || n.SeenMillis != 9000 {
 		t.Errorf("reported: %+v", n)
 	}
-	for _, e := range []Entry{TrimEntry{3}, TrimEntry{2}, ActivateEntry{2}, ActivateEntry{1}} {
+	for _, e := range []Entry{TrimEntry{3}, TrimEntry{2}, ActivateEntry{4}, ActivateEntry{3}} {
 		b.must(e)
 	}
-	for name, want := range map[string]byte{session.MetaTrimmed: 3, session.MetaLevel: 2} {
+	for name, want := range map[string]byte{session.MetaTrimmed: 3, session.MetaLevel: 4} {
 		if v, err := b.tx.Meta(name); err != nil || len(v) != 8 || v[7] != want {
 			t.Errorf("%s is %x, %v", name, v, err)
 		}

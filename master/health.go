@@ -32,7 +32,7 @@ func (a *assessment) follow(s autopilot.State, term uint64) autopilot.State {
 }
 
 // Health returns how the masters are now; a follower asks the leader. Errors: no_leader, and unavailable if the
-// leader does not answer or is of an earlier release.
+// leader does not answer.
 func (m *Master) Health(ctx context.Context) (autopilot.State, error) {
 	r, err := m.atLeader(ctx, operation{Op: opHealth})
 	return r.Health, err

@@ -130,9 +130,6 @@ func (m *Master) planJoin(ask *syncproto.Join) (p joinPlan, err error) {
 		if err := m.checkToken(tok, ask); err != nil {
 			return err
 		}
-		if err := knowsRelays(tx, ask); err != nil {
-			return err
-		}
 		ros, err := m.server.Rosters().At(tx)
 		if err != nil {
 			return err
@@ -181,15 +178,6 @@ func (m *Master) checkToken(tok *crm.Record, ask *syncproto.Join) error {
 		return refuse(crm.CodeInvalid, "a master must say under which addresses it is reached for Raft and for sync")
 	}
 	return nil
-}
-
-// knowsRelays refuses a relay while some master does not know of relays.
-func knowsRelays(tx *store.Tx, ask *syncproto.Join) error {
-	level, err := session.LevelIn(tx)
-	if err == nil && auth.Role(ask.Role) == auth.RoleRelay && level < levelRelays {
-		err = &crm.Error{Code: crm.CodeUnavailable, Op: "join", Item: "relay", Message: "not every master knows relays yet; upgrade them all and try again"}
-	}
-	return err
 }
 
 func matches(tok *crm.Record, ask *syncproto.Join) bool {

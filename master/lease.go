@@ -7,7 +7,6 @@ import (
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/session"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // leaseParts is how many leases are signed in the time for which the shortest one holds: a branch
@@ -18,14 +17,6 @@ const leaseParts = 8
 // shorter, while this master leads. It is a field of this master's record, so that it
 // comes to each branch in one order with the rights that it speaks of.
 func (m *Master) tendLease(ctx context.Context) error {
-	var level uint16
-	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
-		level, err = session.LevelIn(tx)
-		return err
-	})
-	if err != nil || level < crm.LevelLease {
-		return err
-	}
 	s, err := m.standing(m.node)
 	if err != nil || !s.Listed || !s.Facts.Active {
 		return err

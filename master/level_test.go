@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// named is mutation in version 2.
+// The version that this program supports, and a synthetic next one.
+const current, next = syncproto.MaxVersion, syncproto.MaxVersion + 1
+
+// named is mutation with a Timeline.
 func (c *writer) named(timeline uint64, ops ...crm.Op) []byte {
 	c.seq++
 	c.hlc++
@@ -22,32 +24,9 @@ func (c *writer) named(timeline uint64, ops ...crm.Op) []byte {
 	return raw
 }
 
-// Until every voter reads version 2 no edit of it may be decided: a master that
-// cannot read it would go another way.
-func TestFSM_TakesNamedTimelinesOnceTheyAreActive(t *testing.T) {
-	b := newBench(t)
-	c := first()
-	raw := c.named(7, territoryOp("north"))
-	for level := range uint64(levelTimelines) {
-		b.must(ActivateEntry{level})
-		if v := b.apply(c.push(raw)); crm.CodeOf(v.Err) != crm.CodeInvalid {
-			t.Errorf("at level %d: %+v", level, v)
-		}
-	}
-	if n := b.node(1); n.LastSeq != 0 {
-		t.Errorf("a refused edit took its number: %+v", n)
-	}
-	b.must(ActivateEntry{levelTimelines})
-	if d := b.must(c.push(raw)); d[0].Kind != crm.Accepted {
-		t.Errorf("at level %d: %+v", levelTimelines, d)
-	}
-	b.accept(c, territoryOp("south")) // version 1 stays welcome
-}
-
 // The file tells what a Rev of an earlier timeline means, and the FSM judges by it.
 func TestFSM_JudgesByTheLineage(t *testing.T) {
 	b := newBench(t)
-	b.must(ActivateEntry{levelTimelines})
 	c := first()
 	op := territoryOp("north")
 	made := b.must(c.push(c.named(7, op)))[0].Rev
@@ -75,8 +54,7 @@ func TestFSM_JudgesByTheLineage(t *testing.T) {
 	}
 }
 
-// The masters' own edits name their timeline, which every master of a new
-// cluster reads.
+// The masters' own edits name their timeline.
 func TestAuthor_NamesItsTimeline(t *testing.T) {
 	inRig(t, 1, func(t *testing.T, r *rig) {
 		m := r.leader()
@@ -138,26 +116,26 @@ func TestFSM_HaltsAtALevelItDoesNotKnow(t *testing.T) {
 	open := func(level uint16) (*FSM, error) {
 		return OpenFSM(FSMConfig{Path: path, Store: store.Options{NoSync: true}, Level: level})
 	}
-	f, err := open(2)
+	f, err := open(current)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v := f.Apply(1, 1, mustEncode(t, ActivateEntry{2})); v.Err != nil {
+	if v := f.Apply(1, 1, mustEncode(t, ActivateEntry{uint64(current)})); v.Err != nil {
 		t.Errorf("its own level: %v", v.Err)
 	}
-	if v := f.Apply(2, 1, mustEncode(t, ActivateEntry{3})); !errors.Is(v.Err, errHalted) {
+	if v := f.Apply(2, 1, mustEncode(t, ActivateEntry{uint64(next)})); !errors.Is(v.Err, errHalted) {
 		t.Errorf("a level above its own: %+v", v)
 	}
 	if err := f.data.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for _, level := range []uint16{3, 1} {
+	for _, level := range []uint16{next, current} {
 		f, err := open(level)
 		if err == nil {
-			f.Apply(2, 1, mustEncode(t, ActivateEntry{3}))
+			f.Apply(2, 1, mustEncode(t, ActivateEntry{uint64(next)}))
 			err = f.Close()
 		}
-		if want := map[uint16]crm.Code{3: "", 1: syncproto.CodeVersion}[level]; crm.CodeOf(err) != want {
+		if want := map[uint16]crm.Code{next: "", current: syncproto.CodeVersion}[level]; crm.CodeOf(err) != want {
 			t.Errorf("open as %d: %v, want code %q", level, err, want)
 		}
 	}
@@ -167,7 +145,7 @@ func TestFSM_HaltsAtALevelItDoesNotKnow(t *testing.T) {
 // is away that may not.
 func TestLevel_WaitsForEveryMaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		speaks := map[int]uint16{1: 1, 2: 1, 3: 1}
+		speaks := map[int]uint16{1: current, 2: current, 3: current}
 		r := newRig(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", speaks[n] })
 		again := func(n int, version uint16) {
 			m := r.masters[n-1]
@@ -186,24 +164,20 @@ func TestLevel_WaitsForEveryMaster(t *testing.T) {
 				t.Errorf("%s: level %d, want %d", when, got, level)
 			}
 		}
-		want("founded by the first release", 1)
-		again(1, 3)
-		again(2, 3)
-		want("one is of the first release", 1)
+		want("founded", current)
+		again(1, next)
+		again(2, next)
+		want("one is not upgraded", current)
 		r.kill(r.masters[2])
-		want("one is away", 1)
-		again(3, 2)
-		want("the last is of the second release", 2)
-		again(3, 3)
-		want("all are of the third", 3)
+		want("one is away", current)
+		again(3, next)
+		want("all are upgraded", next)
 	})
 }
 
-// A cluster that an earlier release has founded gets the entities and fields of this one
-// when its last master is upgraded, once, and its masters decide totals from then on.
-func TestLevel_TheStockCatalogueGrows(t *testing.T) {
+// A cluster gets the entities and fields that its stock catalogue lacks, once.
+func TestStock_AddsWhatIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		speaks := map[int]uint16{1: 3, 2: 3, 3: 3}
 		parcel := &crm.Entity{ID: 40, Name: "parcel", Label: "Parcel", Plural: "Parcels", Home: crm.HomeShared, Title: []string{"name"}, Fields: []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}}}
 		stock := func(s *crm.Schema) []crm.Request {
 			if s.EntityByID(parcel.ID) != nil {
@@ -211,20 +185,11 @@ func TestLevel_TheStockCatalogueGrows(t *testing.T) {
 			}
 			return []crm.Request{{Actor: "cluster", Intent: "catalog.grow", Ops: crm.MetadataOps(parcel)}}
 		}
-		r := newRig(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol, c.Stock = "bbolt", speaks[n], stock })
+		r := newRig(t, 3, func(_ int, c *Config) { c.Stock = stock })
 		grown := func() (yes bool) {
 			time.Sleep(30 * time.Second)
 			r.read(r.leader(), func(tx *store.Tx) error { yes = tx.Schema().Entity("parcel") != nil; return nil })
 			return yes
-		}
-		for n := 1; n <= 3; n++ {
-			if grown() {
-				t.Errorf("the catalogue has grown before master %d was upgraded", n)
-			}
-			m := r.masters[n-1]
-			r.kill(m)
-			speaks[n] = 4
-			r.start(m, n)
 		}
 		if !grown() {
 			t.Error("the catalogue has not grown")
@@ -232,9 +197,6 @@ func TestLevel_TheStockCatalogueGrows(t *testing.T) {
 		head := r.leader().ledger.head()
 		if grown(); r.leader().ledger.head() != head {
 			t.Errorf("the masters go on deciding: %d after %d", r.leader().ledger.head(), head)
-		}
-		if rule.At(3) != nil || rule.At(4) == nil {
-			t.Error("totals are not decided from level 4 on")
 		}
 	})
 }

@@ -48,7 +48,7 @@ type Config struct {
 
 	Preset   string         // of Raft's time-outs: "region", the default, or "wide"
 	LogStore string         // "wal", the default, "bbolt", or "memory" in tests
-	Protocol uint16         // the newest version to speak and to activate; default syncproto.MaxVersion
+	Protocol uint16         // the newest version to speak and to activate; default syncproto.MaxVersion, which only tests exceed
 	Gossip   *gossip.Config // nil: this master does not gossip
 	Witness  func() string  // head of this node's log of who saw and did what, as SIZE:ROOT; nil: it has none
 
@@ -103,8 +103,8 @@ func (c Config) validate() error {
 		return errors.New("config: Listen and Dial must be set")
 	case c.SyncAddress == "" || c.RaftAddress == "":
 		return errors.New("config: SyncAddress and RaftAddress must be set")
-	case c.Protocol > syncproto.MaxVersion:
-		return fmt.Errorf("config: protocol %d is newer than this program, which speaks %d to %d", c.Protocol, syncproto.MinVersion, syncproto.MaxVersion)
+	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:
+		return fmt.Errorf("config: protocol %d is older than %d, the oldest that this program speaks", c.Protocol, syncproto.MinVersion)
 	}
 	return nil
 }

@@ -46,7 +46,6 @@ func BenchmarkImportedContacts(b *testing.B) {
 					}
 				}
 				apply(TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"})
-				apply(ActivateEntry{crm.LevelMerge})
 				for _, r := range catalog.Requests("hq") {
 					apply(w.push(w.mutation(r.Ops...)))
 				}

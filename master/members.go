@@ -261,21 +261,14 @@ func (m *Master) RemovePeer(ctx context.Context, id string) error {
 
 // mayLeave waits for a leader to judge, as the removal would wait for one to decide it.
 func (m *Master) mayLeave(ctx context.Context, n crm.NodeID) error {
-	level, err := m.level()
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
 	defer cancel()
 	return m.retry(ctx, func() error {
 		health, err := m.Health(ctx)
-		switch {
-		case err == nil:
-			return health.MayLeave(n)
-		case level < levelOperations: // the leader may be of a release that does not tell
-			return nil
+		if err != nil {
+			return err
 		}
-		return err
+		return health.MayLeave(n)
 	})
 }
 

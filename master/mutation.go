@@ -53,16 +53,5 @@ func readWithheld(raw []byte) (*mutation, error) {
 	return &mutation{Mutation: m, withheld: &w, raw: raw, after: w.After}, nil
 }
 
-// version is the least level at which every master reads the mutation.
-func (m *mutation) version() uint16 {
-	switch {
-	case m.poison:
-		return levelPoison
-	case m.Timeline != 0 || m.withheld != nil:
-		return levelTimelines
-	}
-	return 1
-}
-
 // item names the mutation in errors.
 func (m *mutation) item() string { return fmt.Sprintf("edit %d of node %d", m.Seq, m.Node) }

@@ -18,7 +18,6 @@ func (c *writer) withheld(after crm.ChainHash) []byte {
 // edits behind it are chained to the hash that it left.
 func TestFSM_TakesAWithheldMutation(t *testing.T) {
 	b := newBench(t)
-	b.must(ActivateEntry{levelTimelines})
 	c := first()
 	b.accept(c, territoryOp("north"))
 	gone := c.withheld(crm.ChainHash{1})
@@ -39,7 +38,6 @@ func TestFSM_TakesAWithheldMutation(t *testing.T) {
 // is another history.
 func TestFSM_AWithheldMutationDoesNotHideAFork(t *testing.T) {
 	b := newBench(t)
-	b.must(ActivateEntry{levelTimelines})
 	c := first()
 	b.accept(c, territoryOp("north"))
 	has := c.prev
@@ -62,17 +60,11 @@ func TestFSM_AWithheldMutationDoesNotHideAFork(t *testing.T) {
 func TestFSM_AWithheldMutationIsChained(t *testing.T) {
 	b := newBench(t)
 	c := first()
-	if v := b.apply(c.push(c.withheld(crm.ChainHash{1}))); crm.CodeOf(v.Err) != crm.CodeInvalid {
-		t.Errorf("before every master reads it: %+v", v)
-	}
-	b.must(ActivateEntry{levelTimelines})
-	c = first()
 	w := crm.Withheld{Node: c.node, Incarnation: c.inc, Seq: 1, Prev: crm.ChainHash{7}, After: crm.ChainHash{1}}
 	if d := b.must(c.push(crm.AppendWithheld(nil, w)))[0]; !d.Fork {
 		t.Errorf("after another hash: %+v", d)
 	}
 	b = newBench(t)
-	b.must(ActivateEntry{levelTimelines})
 	w.Node, w.Prev = c.node+1, crm.ChainHash{}
 	if v := b.apply(c.push(crm.AppendWithheld(nil, w))); crm.CodeOf(v.Err) != crm.CodeInvalid {
 		t.Errorf("of another node: %+v", v)

@@ -11,9 +11,6 @@ import (
 	"github.com/tradepost-crm/tradepost/session"
 )
 
-// levelOperations is the version from which on masters answer operations, and read a PolicyEntry.
-const levelOperations = 4
-
 // The operations. They travel between masters: never rename.
 const (
 	opHealth   = "ask for health"
@@ -88,7 +85,7 @@ func (s *stream) sendOperation(ctx context.Context, to string, o operation) (r o
 	}
 	switch {
 	case err != nil:
-		return r, &crm.Error{Code: crm.CodeUnavailable, Op: o.Op, Item: to, Message: "that master did not answer, or runs an earlier release; try again", Err: err}
+		return r, &crm.Error{Code: crm.CodeUnavailable, Op: o.Op, Item: to, Message: "that master did not answer; try again", Err: err}
 	case r.Code != "":
 		return r, &crm.Error{Code: r.Code, Op: o.Op, Item: r.Item, Message: r.Message}
 	}

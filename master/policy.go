@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/tradepost-crm/tradepost/autopilot"
-	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -52,18 +51,6 @@ func (m *Master) SetPolicy(ctx context.Context, p autopilot.Policy) error {
 
 // logPolicy returns the raft index of the entry.
 func (m *Master) logPolicy(ctx context.Context, p autopilot.Policy) (uint64, error) {
-	if err := m.needLevel(opPolicy, levelOperations); err != nil {
-		return 0, err
-	}
 	_, index, err := m.ledger.propose(ctx, PolicyEntry(p))
 	return index, err
-}
-
-// needLevel returns an error of code unavailable while a level is not active.
-func (m *Master) needLevel(op string, need uint16) error {
-	level, err := m.level()
-	if err == nil && level < need {
-		err = &crm.Error{Code: crm.CodeUnavailable, Op: op, Message: "it comes with an upgrade that is not final yet; see `tradepost upgrade status`"}
-	}
-	return err
 }

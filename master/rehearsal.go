@@ -182,9 +182,6 @@ func (r *rehearsal) rehearse(t *trial, raw []byte) (mark byte, err error) {
 	}
 	k := suspect{node: m.Node, seq: m.Seq, after: m.after}
 	times := r.suspects.times(k)
-	if times >= poisonAfter && env.Level < levelPoison {
-		return 0, &crm.Error{Code: crm.CodeUnavailable, Op: "push", Item: m.item(), Message: "judging it ends the masters; it can be rejected once all of them are upgraded"}
-	}
 	if times >= bareAfter {
 		return bareMark, nil
 	}

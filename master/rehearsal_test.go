@@ -43,7 +43,7 @@ func newCrashSite(t *testing.T, poison ...crm.Seq) *crashSite {
 			return crm.Decide(v, m, e)
 		}
 	}
-	c.log(ActivateEntry{Level: levelPoison})
+	c.log(ActivateEntry{Level: uint64(current)}) // commits the founding entries, which a rehearsal reads
 	return c
 }
 

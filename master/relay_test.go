@@ -347,41 +347,6 @@ func TestFSM_ANodeAnnouncesItself(t *testing.T) {
 	})
 }
 
-// No field is made that a branch's program cannot read: it would stand still.
-func TestAuthor_SealedFieldsWaitForEveryBranch(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
-		m := r.leader()
-		b := r.branch("warsaw", "Warsaw")
-		b.connect(m)
-		sealed := func(id crm.FieldID, name string) crm.Request {
-			field := &crm.Field{ID: id, Name: name, Label: name, Kind: crm.Sealed}
-			return crm.Request{Actor: "boss", Intent: "test", Ops: crm.MetadataOps(&crm.Entity{ID: entityAccount, Fields: []*crm.Field{field}})[1:]}
-		}
-		define := func(id crm.FieldID, name string) error {
-			_, err := m.Commit(t.Context(), sealed(id, name))
-			return err
-		}
-		shares := func(want uint16) {
-			t.Helper()
-			if got, err := m.Shared(); err != nil || got != want {
-				t.Errorf("all nodes speak version %d, want %d; %v", got, want, err)
-			}
-		}
-		shares(0)
-		wantCode(t, define(200, "passport"), crm.CodeUnavailable)
-		// A branch may join while the cluster is still being founded, which must go on.
-		wantCode(t, m.Bootstrap(t.Context(), Initial{Catalogue: []crm.Request{sealed(201, "visa")}}), "")
-		facts, _ := m.facts(crm.NodeID(b.cert.Identity.Node))
-		b.push(1, b.mutation(patch(crm.EntityNode, facts.Record, crm.NodeProtocol, crm.IntegerValue(crm.LevelSealed))))
-		r.waitFor("the branch to say what it speaks", func() bool {
-			now, _ := m.facts(facts.Node)
-			return now.Protocol == crm.LevelSealed
-		})
-		shares(crm.LevelSealed)
-		wantCode(t, define(200, "passport"), "")
-	})
-}
-
 // A follower says how old its head is, and more so when it is cut off: a branch that
 // it serves must not take it for the leader's.
 func TestAge_OfAFollower(t *testing.T) {

@@ -110,7 +110,7 @@ func newRig(t *testing.T, masters int, edit func(n int, c *Config)) *rig {
 	r.waitFor("the first lease", func() bool { // and nobody edits any more that a test has not asked
 		return slices.ContainsFunc(r.masters, func(m *rigMaster) bool {
 			own, _ := m.facts(m.node)
-			return own.Lease != "" || m.cfg.Protocol < crm.LevelLease
+			return own.Lease != ""
 		})
 	})
 	return r
@@ -423,9 +423,6 @@ func (b *branch) dial(m *rigMaster, h *syncproto.Hello) (syncproto.Frame, error)
 		return nil, err
 	}
 	f, err := b.conn.Receive()
-	if w, ok := f.(*syncproto.Welcome); ok {
-		b.conn.Speak(w.Proto)
-	}
 	return f, err
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/trade"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -20,11 +19,8 @@ type numbers map[string]int64
 // The number of an edit that is rejected stays unused.
 func (a *author) give(ops []crm.Op) ([]crm.Op, error) {
 	err := a.m.ledger.db().View(func(tx *store.Tx) error {
-		level, err := session.LevelIn(tx)
-		if err == nil && level >= trade.Level {
-			ops, err = trade.Priced(tx, ops, crm.NewHLC(a.m.millis()))
-		}
-		if err != nil {
+		var err error
+		if ops, err = trade.Priced(tx, ops, crm.NewHLC(a.m.millis())); err != nil {
 			return err
 		}
 		cloned := false

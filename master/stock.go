@@ -2,17 +2,12 @@ package master
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// tendStock adds what the stock catalogue of this release has and the metadata lacks, once
-// every master and every replica is of it. A cluster that is just being founded gets it all
-// the same.
+// tendStock adds what the stock catalogue of this release has and the metadata lacks.
 func (m *Master) tendStock(ctx context.Context) error {
 	if m.cfg.Stock == nil {
 		return nil
@@ -25,22 +20,13 @@ func (m *Master) tendStock(ctx context.Context) error {
 	}
 	var lacking []crm.Request
 	err := m.ledger.db().View(func(tx *store.Tx) error {
-		level, err := session.LevelIn(tx)
-		if err != nil || level < trade.Level {
-			return err
-		}
 		if tx.Schema().Version == m.stocked {
 			return nil
 		}
 		if lacking = m.cfg.Stock(tx.Schema()); len(lacking) == 0 {
 			m.stocked = tx.Schema().Version
-			return nil
 		}
-		known, slowest, err := m.shared(tx)
-		if err == nil && known < trade.Level {
-			err = fmt.Errorf("node %d speaks an older version: upgrade its program, or remove it", slowest)
-		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return err

@@ -33,9 +33,6 @@ func (m *Master) Demote(ctx context.Context, actor string, n crm.NodeID) error {
 	if err := health.MayLeave(n); err != nil {
 		return err
 	}
-	if err := m.needLevel("demote", levelOperations); err != nil {
-		return err
-	}
 	return m.setSuffrage(ctx, "demote", actor, n, false)
 }
 

@@ -102,7 +102,7 @@ func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
 // One master's hold is enough, whoever leads, and keeps the way back open.
 func TestUpgrade_HeldUntilFinalized(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		speaks := map[int]uint16{1: 3, 2: 3, 3: 3}
+		speaks := map[int]uint16{1: current, 2: current, 3: current}
 		r := newRig(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", speaks[n] })
 		step := func(n int, version uint16, want upgrade.Phase) {
 			t.Helper()
@@ -111,23 +111,22 @@ func TestUpgrade_HeldUntilFinalized(t *testing.T) {
 			r.start(r.masters[n-1], n)
 			r.leader()
 			time.Sleep(15 * time.Second)
-			if s, err := r.masters[0].Upgrade(t.Context()); err != nil || s.Phase() != want || s.Active != 3 {
+			if s, err := r.masters[0].Upgrade(t.Context()); err != nil || s.Phase() != want || s.Active != current {
 				t.Fatalf("with master %d at %d: %+v, %v", n, version, s, err)
 			}
 		}
 		wantCode(t, os.WriteFile(filepath.Join(r.masters[2].dir, HoldFile), nil, 0o600), "")
-		step(1, 4, upgrade.Rolling)
+		step(1, next, upgrade.Rolling)
 		wantCode(t, r.masters[0].Finalize(t.Context()), crm.CodeGuard)
-		wantCode(t, r.leader().SetPolicy(t.Context(), autopilot.DefaultPolicy()), crm.CodeUnavailable)
-		step(2, 4, upgrade.Rolling)
-		step(3, 4, upgrade.Ready)
-		step(2, 3, upgrade.Rolling)
+		step(2, next, upgrade.Rolling)
+		step(3, next, upgrade.Ready)
+		step(2, current, upgrade.Rolling)
 		r.commit(r.masters[1], createAccount(newID(), "at a master that went back", "north"))
-		step(2, 4, upgrade.Ready)
+		step(2, next, upgrade.Ready)
 		m := r.follower()
 		for range 2 {
 			wantCode(t, m.Finalize(t.Context()), "")
-			if got := m.Status().Level; got != 4 {
+			if got := m.Status().Level; got != next {
 				t.Errorf("level %d after the upgrade was finalized", got)
 			}
 		}

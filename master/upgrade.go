@@ -74,7 +74,7 @@ func (m *Master) versionOf(ctx context.Context, srv raft.Server) (n upgrade.Node
 	}
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
-	if n.Knows, err = m.links.to(n.Node).Knows(ctx); err != nil || n.Knows < levelOperations {
+	if n.Knows, err = m.links.to(n.Node).Knows(ctx); err != nil {
 		return n, err
 	}
 	r, err := m.ledger.stream.sendOperation(ctx, string(srv.Address), operation{Op: opHolds})

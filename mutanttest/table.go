@@ -36,7 +36,7 @@ var Mutants = []Mutant{
 	},
 	{
 		Name: "gap accepted", File: "master/evaluate.go", Package: "master", Test: "TestFSM_TakesEachMutationOnce",
-		Old: "case m.Seq > n.LastSeq+1 && (m.Prev != n.LastHash || level < levelThaw):", New: "case false:",
+		Old: "case m.Seq > n.LastSeq+1 && m.Prev != n.LastHash:", New: "case false:",
 	},
 	{
 		Name: "fork not seen", File: "master/evaluate.go", Package: "master", Test: "TestFSM_FreezesAForkedNode",

@@ -23,6 +23,7 @@ type Env struct {
 	NoHTTP       bool                                                     // serve no HTTP: a node in virtual time has no real port
 	Wan          *httpapi.Wan                                             // the simulated WAN the node stands in; nil at real nodes
 	Version      string                                                   // of the build, for the metrics
+	Protocol     uint16                                                   // the newest protocol version to support; 0: syncproto.MaxVersion, which only tests exceed
 	Logger       *slog.Logger
 	Fatal        func(error) // a broken invariant or a stalled disk: ends the process
 

@@ -84,7 +84,7 @@ func isolated(ctx context.Context, s Settings, id Identity, dir string, env Env,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	m, err := master.Open(master.Config{
-		Dir: dir, Node: cert, CA: ca, LogStore: s.RaftLog, Protocol: s.Protocol,
+		Dir: dir, Node: cert, CA: ca, LogStore: s.RaftLog,
 		SyncAddress: advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: advertised(s.Advertise.Raft, s.Listen.Raft),
 		Listen: func(string) (net.Listener, error) { return &deaf{closed: make(chan struct{})}, nil },
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },

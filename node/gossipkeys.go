@@ -22,12 +22,7 @@ import (
 //
 // A key takes three steps, by its age: every node knows it, every node seals with it, and then the
 // one before is dropped. Each step takes longer than nodes need to hear of it.
-//
-// An older program knows the key with which it joined only. So there are no others before every node
-// speaks the version that came with them.
 const (
-	levelGossipKeys = 4
-
 	gossipKeyLife  = 30 * 24 * time.Hour
 	gossipKeyKnown = 2 * time.Minute // until it is in force
 	gossipKeyGrace = 3 * time.Minute // from then on until the one before is dropped
@@ -118,8 +113,7 @@ func (n *Node) tendGossipKeys(ctx context.Context) error {
 func (n *Node) gossipKeyDue(ctx context.Context, now time.Time) (bool, error) {
 	roots := n.talk.Ring().Roots()
 	if len(roots) == 0 {
-		level, err := n.master.Shared()
-		return level >= levelGossipKeys, err
+		return true, nil
 	}
 	switch newest := time.UnixMilli(roots[len(roots)-1].From); {
 	case newest.After(now):

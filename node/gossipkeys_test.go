@@ -71,25 +71,21 @@ func TestGossipConfig(t *testing.T) {
 	}
 }
 
-// TestTendGossipKeys: there is a new key once all nodes know of such keys, and not before.
+// TestTendGossipKeys: the leader replaces the key that the cluster was founded with.
 func TestTendGossipKeys(t *testing.T) { inVirtualTime(t, testTendGossipKeys) }
 
 func testTendGossipKeys(t *testing.T) {
-	for protocol, want := range map[uint16]int{levelGossipKeys - 1: 0, levelGossipKeys: 1} {
-		s := settings(t, filepath.Join(t.TempDir(), "hq"))
-		s.Protocol = protocol
-		_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, quiet)
-		must(t, err)
-		m := run(t, s)
-		eventually(t, func() error {
-			if m.master.Ready() != nil || !m.master.Status().Leads || m.keys.Ring().Empty() {
-				return errors.New("the master does not tend keys yet")
-			}
-			return nil
-		})
-		if got := len(m.talk.Ring().Roots()); got != want {
-			t.Errorf("version %d: gossip has %d new keys, want %d", protocol, got, want)
+	s := settings(t, filepath.Join(t.TempDir(), "hq"))
+	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, quiet)
+	must(t, err)
+	m := run(t, s)
+	eventually(t, func() error {
+		if m.master.Ready() != nil || !m.master.Status().Leads || m.keys.Ring().Empty() {
+			return errors.New("the master does not tend keys yet")
 		}
-		m.stop()
+		return nil
+	})
+	if got := len(m.talk.Ring().Roots()); got != 1 {
+		t.Errorf("gossip has %d new keys, want 1", got)
 	}
 }

@@ -60,19 +60,12 @@ func HoldUpgrade(dir string, on bool) error {
 // RotateGossipKey makes a new key now, which then takes the same steps as the monthly one.
 func (o operator) RotateGossipKey() error {
 	const op = "rotate gossip key"
-	level, err := o.Shared()
-	if err != nil {
-		return err
-	}
 	// A master that is cut off would begin to seal with a key that nobody could fetch.
 	if err := o.Ready(); err != nil {
 		return err
 	}
 	now := o.n.env.Now()
 	return o.n.talk.Change(func(r *seal.Ring) (*seal.Ring, error) {
-		if r.Empty() && level < levelGossipKeys {
-			return r, &crm.Error{Code: crm.CodeGuard, Op: op, Message: "some node's program knows only the key that it joined with; see `tradepost upgrade status`"}
-		}
 		for _, x := range r.Roots() {
 			if wait := time.UnixMilli(x.From).Sub(now); wait > 0 {
 				return r, &crm.Error{Code: crm.CodeGuard, Op: op, Message: "a new key is on its way already, and becomes the primary in " + wait.Round(time.Second).String()}

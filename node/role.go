@@ -39,7 +39,7 @@ func (n *Node) openMaster(cert *auth.Node) error {
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
 		SyncAddress: advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
 		HTTPAddress: advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP),
-		Preset:      n.set.Preset, LogStore: n.set.RaftLog, Protocol: n.set.Protocol, Gossip: g, Witness: n.witness(),
+		Preset:      n.set.Preset, LogStore: n.set.RaftLog, Protocol: n.env.Protocol, Gossip: g, Witness: n.witness(),
 		Stock: catalog.Missing, Keys: n.giveKeys, Fleet: n.answerPeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
 	if err == nil {
@@ -109,7 +109,7 @@ func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
 	}
 	n.replica, err = replica.Open(replica.Config{
 		Dir: n.set.data(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
-		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.set.Protocol, Relay: n.relay(cert, ca),
+		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.env.Protocol, Relay: n.relay(cert, ca),
 		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purge, Witness: n.witness(),
 	})
 	return err

@@ -42,7 +42,7 @@ func (r *rollouts) open(n *Node) *httpapi.Rollouts {
 		return nil
 	}
 	r.metrics = rollout.NewMetrics(n.registry)
-	r.runner = &rollout.Runner{Cluster: n.id.Cluster, Masters: n.master, Level: func() uint16 { return n.master.Status().Level },
+	r.runner = &rollout.Runner{Cluster: n.id.Cluster, Masters: n.master,
 		Health: r.health, Matrix: n.Matrix, Now: n.env.Now, Rand: n.env.Rand, Logger: n.log()}
 	return &httpapi.Rollouts{Runner: r.runner, Verify: r.verify}
 }

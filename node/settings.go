@@ -22,7 +22,6 @@ import (
 	"github.com/tradepost-crm/tradepost/insider"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/probe"
-	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/vault"
 )
 
@@ -37,7 +36,6 @@ type Settings struct {
 	Relay       bool           `yaml:"relay"`        // a replica that serves others at its sync address
 	Preset      string         `yaml:"preset"`       // Raft timing of a master: region (default) or wide
 	RaftLog     string         `yaml:"raft_log"`     // Raft log store of a master: wal (default) or bbolt
-	Protocol    uint16         `yaml:"protocol"`     // holds the node at an older version of the protocol, as a brake in an upgrade; 0 (default): the newest
 	City        string         `yaml:"city"`         // shown beside the node
 	Country     string         `yaml:"country"`      // ISO 3166 code, beside the city
 	LogLevel    string         `yaml:"log_level"`    // debug, info (default), warn, error
@@ -196,9 +194,6 @@ func (s *Settings) Validate() error {
 	}
 	if s.Scrub.Every > 0 && s.Scrub.MBPerSecond < 1 {
 		return badSetting("scrub.mb_per_second", "%d is not 1 or more", s.Scrub.MBPerSecond)
-	}
-	if s.Protocol > syncproto.MaxVersion {
-		return badSetting("protocol", "%d is newer than this program, which speaks %d to %d; leave it out for the newest", s.Protocol, syncproto.MinVersion, syncproto.MaxVersion)
 	}
 	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "web_proxies": s.WebProxies} {
 		for _, text := range list {

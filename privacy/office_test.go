@@ -39,7 +39,7 @@ func newOffice(tb testing.TB) *office {
 func (o *office) commit(req crm.Request) {
 	o.Helper()
 	o.seq++
-	m := req.Mutation(1, crm.Lineage{Timeline: 1}, true)
+	m := req.Mutation(1, crm.Lineage{Timeline: 1})
 	m.Seq, m.HLC = o.seq, crm.NewHLC(o.now.UnixMilli())
 	if n := len(crm.AppendMutation(nil, m)); n > crm.MaxMutation {
 		o.Fatalf("%s: an edit of %d bytes", req.Intent, n)
@@ -49,7 +49,7 @@ func (o *office) commit(req crm.Request) {
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Level: 4, Business: rule.At(4), Lineage: crm.Lineage{Timeline: 1}})
+		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}, Lineage: crm.Lineage{Timeline: 1}})
 		if err != nil {
 			return err
 		}

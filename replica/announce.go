@@ -12,12 +12,6 @@ import (
 const (
 	// announceEvery is the time between two looks at the node's own record.
 	announceEvery = 10 * time.Second
-	// announceVersion is the version of the protocol from which on the masters let
-	// a node say where it is reached.
-	announceVersion = 3
-	// witnessVersion is the one from which on they take the head of its log, and the version
-	// that it speaks.
-	witnessVersion = 4
 	// witnessEvery is the least time between two heads: every branch hears of each.
 	witnessEvery = time.Hour
 )
@@ -79,7 +73,7 @@ func (r *Replica) keepAnnounced(ctx context.Context) error {
 // it does not, and reports whether it had anything to say to the masters with
 // whom it is in session. Run asks for it.
 func (r *Replica) Announce(ctx context.Context) (done bool, err error) {
-	own, err := r.announces(announceVersion)
+	own, err := r.announces()
 	want := ""
 	if r.cfg.Relay != nil {
 		want = r.cfg.Relay.Address
@@ -92,10 +86,9 @@ func (r *Replica) Announce(ctx context.Context) (done bool, err error) {
 }
 
 // TellProtocol makes the edit by which the masters learn the newest version that the node
-// speaks, and reports whether they did not know. Until all replicas have said so, no fields are
-// made that an earlier program cannot read. Run asks for it.
+// speaks, and reports whether they did not know. Run asks for it.
 func (r *Replica) TellProtocol(ctx context.Context) (done bool, err error) {
-	own, err := r.announces(witnessVersion)
+	own, err := r.announces()
 	if err != nil || !own.Active || own.Protocol == r.cfg.Protocol {
 		return false, err
 	}
@@ -108,7 +101,7 @@ func (r *Replica) TellWitness(ctx context.Context) (done bool, err error) {
 	if r.cfg.Witness == nil {
 		return false, nil
 	}
-	own, err := r.announces(witnessVersion)
+	own, err := r.announces()
 	head := r.cfg.Witness()
 	if err != nil || !own.Active || own.Witness == head || r.cfg.Now().Sub(own.Told) < witnessEvery {
 		return false, err
@@ -126,12 +119,12 @@ func (r *Replica) Roster() (ros *serving.Roster, err error) {
 }
 
 // announces returns the node's record as it is here. It is not Active unless the node is
-// in session with masters that take what it says of itself from a version on.
-func (r *Replica) announces(version uint16) (own serving.NodeFacts, err error) {
+// in session.
+func (r *Replica) announces() (own serving.NodeFacts, err error) {
 	r.mu.Lock()
 	t := r.link.talk
 	r.mu.Unlock()
-	if t == nil || t.version < version || r.Ready() != nil {
+	if t == nil || r.Ready() != nil {
 		return own, nil
 	}
 	ros, err := r.Roster()

@@ -6,12 +6,10 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A branch shows the totals of what is pending once its masters decide them, and not
-// before: they would be gone again when the edit is decided.
-func TestBusiness_IsShownOnceTheMastersDecideIt(t *testing.T) {
+// A branch shows the totals of what is pending, as the masters will decide them.
+func TestBusiness_IsShownWhilePending(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
 		m.edit(account("acme", text(accTerritory, "north")))
@@ -20,10 +18,9 @@ func TestBusiness_IsShownOnceTheMastersDecideIt(t *testing.T) {
 		m.set(func() { m.busy = 1 << 20 })
 		b.commit(makeOp("order 1", "acme", ""))
 		b.commit(makeOp("line 1", "", "order 1"))
-		b.want(total(), "")
+		b.want(total(), "5.00 EUR")
 
 		m.cut()
-		m.set(func() { m.proto = syncproto.MaxVersion })
 		m.heal()
 		time.Sleep(2 * time.Minute)
 		m.edit(account("another", text(accTerritory, "north")))

@@ -166,13 +166,6 @@ func (r *Replica) written(w *writer) {
 	nudge(r.kick)
 }
 
-// metaSpoken is the name in the journal of the protocol version that was agreed
-// with the masters last: edits taken offline are written in it.
-const metaSpoken = "spoken"
-
-// spokenNamed is the version from which on Mutations name their Timeline.
-const spokenNamed = 2
-
 // errNothing rolls back a group of which nothing was taken.
 var errNothing = errors.New("nothing to write")
 
@@ -181,8 +174,7 @@ type writer struct {
 	*folder
 	r       *Replica
 	id      store.Identity
-	named   bool    // the masters read that a Mutation names its Timeline
-	knew    crm.Rev // up to which the base knows the records; 0: the masters do not read that
+	knew    crm.Rev // up to which the base knows the records
 	taken   int
 	low     crm.Rev // the lowest Seen.Rev of what was taken; 0: none
 	changed []crm.Change
@@ -203,12 +195,8 @@ func (r *Replica) newWriter(j *store.JTx, tx *store.Tx) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	spoken, err := number(j, metaSpoken)
-	w := &writer{folder: f, r: r, id: id, named: spoken >= spokenNamed}
-	if err == nil && spoken >= crm.LevelMerge {
-		w.knew, err = tx.Rev()
-	}
-	return w, err
+	knew, err := tx.Rev()
+	return &writer{folder: f, r: r, id: id, knew: knew}, err
 }
 
 // takeAll takes each request, judged on the state that the ones before it leave.
@@ -234,21 +222,16 @@ type judged struct {
 
 // judge returns what is wrong with the request, and apart from that the failures of the store.
 func (w *writer) judge(req crm.Request) (j judged, refusal, failure error) {
-	m := req.Mutation(w.id.Node, w.lineage, w.named)
+	m := req.Mutation(w.id.Node, w.lineage)
 	m.Incarnation, m.Seq, m.Prev = w.id.Incarnation, w.id.NextSeq, w.id.Chain
 	m.HLC, m.Schema = w.r.clock.Tick(), w.view.Schema().Version
-	if w.rules != nil {
-		if m.Ops, failure = trade.Priced(w.view, m.Ops, m.HLC); failure != nil {
-			refusal, failure = failed(failure)
-			return j, refusal, failure
-		}
+	if m.Ops, failure = trade.Priced(w.view, m.Ops, m.HLC); failure != nil {
+		refusal, failure = failed(failure)
+		return j, refusal, failure
 	}
 	if err := w.vouch(m); err != nil {
 		refusal, failure = failed(err)
 		return j, refusal, failure
-	}
-	if w.knew == 0 && m.Merges() {
-		return j, &crm.Error{Code: crm.CodeUnavailable, Op: m.Intent, Message: "the masters do not merge records yet: upgrade them first"}, nil
 	}
 	m.Knew(w.knew)
 	encoded := crm.AppendMutation(nil, m)

@@ -33,7 +33,7 @@ type Config struct {
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // opens a transport to host:port
 	Masters func() []string                                          // host:port of masters to try, nearest first; those a master named come after
 
-	Protocol uint16 // the newest version to speak; default syncproto.MaxVersion
+	Protocol uint16 // the newest version to speak; default syncproto.MaxVersion, which only tests exceed
 
 	Relay *Relay // nil: this node serves no other
 
@@ -99,8 +99,8 @@ func (c Config) validate() error {
 		return errors.New("config: ID needs cluster, site and node")
 	case c.Dial == nil || c.Masters == nil:
 		return errors.New("config: Dial and Masters must be set")
-	case c.Protocol > syncproto.MaxVersion:
-		return errors.New("config: Protocol is newer than this program")
+	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:
+		return errors.New("config: Protocol is older than any that this program speaks")
 	case c.PartItems < 0:
 		return errors.New("config: PartItems is negative")
 	case c.HeartbeatEvery < 0 || c.BackoffMin < 0 || c.BackoffMax < c.BackoffMin || c.DialTimeout < 0 || c.CompactEvery < 0 || c.KeepTail < 0:

@@ -39,7 +39,6 @@ func forgetting(m *scripted, name string, contacts ...string) (acknowledged func
 func TestForget_NoByteOfAPersonIsLeft(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
-		m.proto = 4
 		for i := range int(replicaN) {
 			m.edit(create(crm.EntityNode, fmt.Sprint("node ", i), text(crm.NodeSite, lisbon), crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}))
 		}
@@ -89,7 +88,6 @@ func TestForget_NoByteOfAPersonIsLeft(t *testing.T) {
 func TestForget_WhoNeverHadIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
-		m.proto = 4
 		before := forgetting(m, "before", "nobody")
 		for i := range int(replicaN) {
 			m.edit(create(crm.EntityNode, fmt.Sprint("node ", i), text(crm.NodeSite, lisbon), crm.Input{Field: crm.NodeRole, Value: crm.ChoiceValue("replica")}))

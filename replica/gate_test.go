@@ -77,7 +77,7 @@ func turning(t *testing.T, m *scripted, edits ...func(*Config)) *branch {
 	synctest.Wait()
 	m.cut()
 	synctest.Wait()
-	b.restore(m, saved, 2)
+	b.restore(m, saved)
 	m.set(func() { m.down, m.holdFeed, m.busy = false, true, 1<<20 })
 	time.Sleep(time.Minute)
 	synctest.Wait()
@@ -220,7 +220,6 @@ func TestGate_ADamagedEditIsListed(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
 		b := turning(t, m)
-		b.speak(spokenNamed)
 		m.cut()
 		b.flip("tail", bit{0, -1})
 		m.set(func() { m.down, m.holdFeed, m.busy = false, false, 0 })
@@ -242,7 +241,6 @@ func TestGate_ADamagedEditBesideADamagedBase(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
 		b := turning(t, m)
-		b.speak(spokenNamed)
 		m.cut()
 		b.stop()
 		b.want(b.Close(), nil)

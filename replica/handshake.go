@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/rule"
-	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -29,8 +27,7 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 	if err := r.journalSound(); err != nil && r.gate.barred.Load() {
 		return nil, fmt.Errorf("stay with what the masters had before they were restored: %w", err) // what they would send could not be kept
 	}
-	suspect := r.suspected()
-	if len(suspect) > 0 || r.position().isIdle() {
+	if len(r.suspected()) > 0 || r.position().isIdle() {
 		// What is staged may be part of a repair that cannot be finished as it began,
 		// or help nobody.
 		if err := r.unstage(); err != nil {
@@ -46,7 +43,7 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 			}
 			p, err := readPosition(tx)
 			if err == nil {
-				h.Resend, err = r.resend(j, tx, p, suspect)
+				h.Resend, err = resend(tx, p)
 			}
 			h.Incarnation, h.NextSeq, h.Chain = id.Incarnation, id.NextSeq, id.Chain
 			err = errors.Join(err, r.showFork(j, &id, h))
@@ -80,24 +77,16 @@ func (r *Replica) showFork(j *store.JTx, id *store.Identity, h *syncproto.Hello)
 }
 
 // resend returns the territories to be asked for whole: all of them while the base
-// is moved to another timeline; those that are staged as such, because who goes on
-// with them might have sent less; or those that are suspect, for masters that cannot
-// be asked for buckets.
-func (r *Replica) resend(j *store.JTx, tx *store.Tx, p position, suspect []suspicion) (out []crm.TerritoryID, err error) {
+// is moved to another timeline, or those that are staged as such, because who goes on
+// with them might have sent less.
+func resend(tx *store.Tx, p position) ([]crm.TerritoryID, error) {
 	switch {
 	case p.isMoving():
 		return everywhere(tx)
 	case p.rev > 0 && p.staged > 0:
 		return stagedWhole(tx)
 	}
-	spoken, err := number(j, metaSpoken)
-	if err != nil || spoken >= repairVersion {
-		return nil, err
-	}
-	for _, s := range suspect {
-		out = append(out, s.territory)
-	}
-	return out, nil
+	return nil, nil
 }
 
 // refusal is the error for a frame that is no Welcome, or that ends a session.
@@ -133,13 +122,9 @@ func (r *Replica) judge(h *syncproto.Hello, w *syncproto.Welcome) error {
 		return errors.Join(errAgain, r.resetBase())
 	}
 	var moved *renumbering
-	var spoken uint64 // until now
 	err := r.journal.Update(func(j *store.JTx) error {
 		id, err := j.Identity()
 		if err != nil {
-			return err
-		}
-		if spoken, err = number(j, metaSpoken); err != nil {
 			return err
 		}
 		if moved, err = r.compare(j, &id, h, w); err != nil {
@@ -153,14 +138,11 @@ func (r *Replica) judge(h *syncproto.Hello, w *syncproto.Welcome) error {
 		if err := r.tolerate(r.keepTail(j, w)); err != nil {
 			return err
 		}
-		return errors.Join(j.SetIdentity(id), setNumber(j, metaSpoken, uint64(w.Proto)))
+		return j.SetIdentity(id)
 	})
 	if moved != nil && (err == nil || crm.CodeOf(err) == crm.CodeUnsynced) { // then it is seen already
 		r.renumbered(moved)
 		r.setUnfolded()
-	}
-	if err == nil && r.position().rev > 0 && rule.At(uint16(spoken)) != rule.At(w.Proto) {
-		r.setUnfolded() // pending edits are decided otherwise now; an empty base has them folded when it is filled
 	}
 	if err != nil || moved == nil {
 		return err
@@ -190,7 +172,7 @@ func (r *Replica) compare(j *store.JTx, id *store.Identity, h *syncproto.Hello, 
 	}
 	further := w.LastSeq+1 < id.NextSeq
 	switch {
-	case w.Incarnation != h.Incarnation && (!further || w.Proto >= serving.VersionThaw):
+	case w.Incarnation != h.Incarnation:
 		return renumber(j, id, w, r.position())
 	case further && w.Incarnation == h.Incarnation && h.NextSeq == id.NextSeq:
 		r.mu.Lock()
@@ -218,7 +200,7 @@ func (r *Replica) welcomed(t *Talk, w *syncproto.Welcome, asked time.Time) {
 	r.pos.timeline = w.Timeline
 	r.mu.Unlock()
 	r.change(func(l *link) {
-		l.talk, l.trouble, l.backup, l.spoken = t, nil, w.Backup, w.Proto
+		l.talk, l.trouble, l.backup, l.version = t, nil, w.Backup, w.Proto
 		if told, err := lineageOf(w); err == nil {
 			l.lineage = told
 		}

@@ -23,7 +23,7 @@ type link struct {
 	heads                     []headAt      // heads above the Cursor, ascending
 	backup                    crm.Rev       // what the masters' backup covers
 	lineage                   crm.Lineage   // that the masters told last
-	spoken                    uint16        // version of the protocol; 0: there was no session yet
+	version                   uint16        // version of the protocol; 0: there was no session yet
 	choice                    choice        // among who may serve this node
 	moves                     int           // how often the node went to a nearer one, since Open
 	avoid                     string        // address of a master that did not cure a divergence: tried last

@@ -62,7 +62,7 @@ func TestLost_IsListedAfterAnyCrash(t *testing.T) {
 		synctest.Wait()
 		m.cut()
 		synctest.Wait()
-		b.restore(m, saved, 2)
+		b.restore(m, saved)
 		listed := func(b *branch) (ids []string) {
 			list, err := os.ReadFile(LostPath(b.dir, 1))
 			b.want(err, nil)
@@ -112,7 +112,7 @@ func TestLost_OfTwoRestores(t *testing.T) {
 			synctest.Wait()
 			m.cut()
 			synctest.Wait()
-			b.restore(m, saved, 2)
+			b.restore(m, saved)
 			m.set(func() { m.down = false })
 			time.Sleep(time.Minute)
 			synctest.Wait()

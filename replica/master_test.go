@@ -36,9 +36,8 @@ type scripted struct {
 	states   map[crm.NodeID]*store.NodeState
 	site     map[crm.NodeID]string
 	changed  chan struct{}
-	part     int    // items in a batch that is not final; 0: all in one
-	proto    uint16 // version of the protocol; 0: 1
-	stopAt   int    // say no more after so many parts; 0: never
+	part     int // items in a batch that is not final; 0: all in one
+	stopAt   int // say no more after so many parts; 0: never
 	holdFeed bool
 	busy     int             // pushes to answer with Busy
 	gaps     int             // pushes to answer with Gap although nothing is missing
@@ -66,6 +65,9 @@ func newScripted(tb testing.TB) *scripted {
 	tb.Cleanup(func() { _ = db.Close() })
 	m := &scripted{tb: tb, db: db, timeline: 1, headNode: 1, states: map[crm.NodeID]*store.NodeState{}, site: map[crm.NodeID]string{replicaN: lisbon},
 		changed: make(chan struct{}), now: time.Now}
+	if err := db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
+		tb.Fatal(err)
+	}
 	for _, req := range catalog.Requests("setup") {
 		m.edit(req.Ops...)
 	}
@@ -105,7 +107,7 @@ func (m *scripted) headOffice(at int64, ops ...crm.Op) crm.Outcome {
 	m.seq++
 	var lineage crm.Lineage
 	m.view(func(tx *store.Tx) { lineage, _ = tx.Lineage() })
-	mut := crm.Request{Actor: "ana", Intent: "test", Ops: ops}.Mutation(m.headNode, lineage, true)
+	mut := crm.Request{Actor: "ana", Intent: "test", Ops: ops}.Mutation(m.headNode, lineage)
 	mut.Seq, mut.HLC = m.seq, crm.NewHLC(at)
 	return m.decide(mut, crm.AppendMutation(nil, mut), true)
 }
@@ -118,7 +120,7 @@ func (m *scripted) decide(mut *crm.Mutation, raw []byte, admin bool) (o crm.Outc
 		if err != nil {
 			return err
 		}
-		env := crm.Env{Rev: rev + 1, HLC: mut.HLC, Home: crm.HeadOffice, Admin: admin, Business: rule.At(m.proto), Level: m.proto}
+		env := crm.Env{Rev: rev + 1, HLC: mut.HLC, Home: crm.HeadOffice, Admin: admin, Business: rule.Business{}}
 		if env.Lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
@@ -247,19 +249,17 @@ func (m *scripted) serve(c net.Conn) {
 	if err := conn.Send(first); err != nil {
 		return
 	}
-	w, ok := first.(*syncproto.Welcome)
-	if !ok {
+	if _, ok := first.(*syncproto.Welcome); !ok {
 		return
 	}
-	conn.Speak(w.Proto)
 	done := make(chan struct{})
-	out := make(chan syncproto.Frame, 1024)
+	out, repairs := make(chan syncproto.Frame, 1024), make(chan *syncproto.Repair, 1024)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer close(done)
 	defer c.Close()
 	if !mute {
-		wg.Go(func() { m.feed(conn, h, w, done) })
+		wg.Go(func() { m.feed(conn, h, repairs, done) })
 	}
 	wg.Go(func() {
 		for {
@@ -278,6 +278,9 @@ func (m *scripted) serve(c net.Conn) {
 		if err != nil {
 			return
 		}
+		if repair, ok := f.(*syncproto.Repair); ok {
+			repairs <- repair
+		}
 		if reply := m.react(h.Node, f); reply != nil && !mute {
 			out <- reply
 		}
@@ -295,14 +298,12 @@ func (m *scripted) welcome(h *syncproto.Hello) *syncproto.Welcome {
 		s.Incarnation++
 	}
 	now := m.now().UnixMilli()
-	w := &syncproto.Welcome{Proto: max(1, m.proto), Timeline: m.timeline, Incarnation: s.Incarnation, LastSeq: s.LastSeq, LastHash: s.LastHash, Head: m.head(),
+	w := &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: m.timeline, Incarnation: s.Incarnation, LastSeq: s.LastSeq, LastHash: s.LastHash, Head: m.head(),
 		Backup: m.backup, HelloSent: h.Sent, Received: now, Sent: now, Leader: true, Masters: []string{"master:1"}}
 	var l crm.Lineage
 	m.view(func(tx *store.Tx) { l, _ = tx.Lineage() })
 	for _, f := range l.Forks {
-		if w.Proto > 1 {
-			w.Lineage = append(w.Lineage, syncproto.Fork(f))
-		}
+		w.Lineage = append(w.Lineage, syncproto.Fork(f))
 	}
 	return w
 }
@@ -356,7 +357,7 @@ func (m *scripted) push(node crm.NodeID, f *syncproto.Push) syncproto.Frame {
 }
 
 // feed sends batches until the session ends.
-func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, w *syncproto.Welcome, done <-chan struct{}) {
+func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan *syncproto.Repair, done <-chan struct{}) {
 	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, at: max(h.Cursor, h.Staged), resend: h.Resend, fresh: h.Staged == 0 && h.Cursor == 0}
 	for {
 		m.mu.Lock()
@@ -383,6 +384,11 @@ func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, w *syncproto.W
 		}
 		select {
 		case <-changed:
+		case r := <-repairs: // answered with whole territories
+			f = &scriptedFeed{m: m, node: h.Node, cursor: r.Cursor, at: r.Cursor, repair: r.Number}
+			for _, w := range r.Wants {
+				f.resend = append(f.resend, w.Territory)
+			}
 		case <-done:
 			return
 		}
@@ -397,6 +403,7 @@ type scriptedFeed struct {
 	cursor crm.Rev
 	at     crm.Rev // all up to here was sent
 	resend []crm.TerritoryID
+	repair uint32 // Number of the last Repair
 	fresh  bool
 	parts  int
 	began  bool
@@ -420,7 +427,7 @@ func (f *scriptedFeed) read(tx *store.Tx) *syncproto.Batch {
 		return nil
 	}
 	granted, whole := f.grants(tx)
-	b := &syncproto.Batch{Timeline: f.m.timeline, From: f.cursor, To: head, Final: true, Whole: whole}
+	b := &syncproto.Batch{Timeline: f.m.timeline, From: f.cursor, To: head, Final: true, Whole: whole, Repair: f.repair}
 	b.Decided, b.Upto = f.m.states[f.node].LastSeq, head
 	part, damage := f.m.part, f.m.damage
 	var list []positioned

@@ -58,7 +58,7 @@ func (r *Replica) plausible(b *syncproto.Batch, p position) error {
 			return badBatch("it decides edit %d and this node made %d", decided, made)
 		}
 	}
-	if own, told := stateIn(b, r.cfg.ID.Node); told { // from version 3 on
+	if own, told := stateIn(b, r.cfg.ID.Node); told {
 		return r.recognize(own)
 	}
 	return nil

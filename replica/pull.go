@@ -20,6 +20,7 @@ const maxPartSize = 16 << 20
 // A pull applies the feed of one session. It belongs to one goroutine.
 type pull struct {
 	r       *Replica
+	version uint16 // of the protocol, as the Welcome said
 	repairs repairs
 	told    bool             // this session has begun to tell of the nodes below
 	part    []syncproto.Item // of batches that were not final, not written yet
@@ -55,7 +56,7 @@ func (p *pull) take(b *syncproto.Batch) error {
 	if !b.Final && len(p.part) < p.r.cfg.PartItems && p.size < maxPartSize {
 		return nil
 	}
-	c := &change{r: p.r, batch: b, items: p.part, whole: p.whole, buckets: p.buckets, notes: p.notes, wants: p.repairs.wants, version: p.repairs.version, told: p.told}
+	c := &change{r: p.r, batch: b, items: p.part, whole: p.whole, buckets: p.buckets, notes: p.notes, wants: p.repairs.wants, version: p.version, told: p.told}
 	p.drop()
 	if !b.Final {
 		return c.writePart()

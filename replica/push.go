@@ -157,13 +157,6 @@ func standIn(j *store.JTx, e store.Entry, before crm.ChainHash) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	spoken, err := number(j, metaSpoken)
-	if err != nil {
-		return nil, err
-	}
-	if spoken < spokenNamed {
-		return nil, lacking(e.Seq)
-	}
 	return crm.AppendWithheld(nil, crm.Withheld{Node: id.Node, Incarnation: id.Incarnation, Seq: e.Seq, Prev: before, After: e.Chain}), nil
 }
 

@@ -17,9 +17,8 @@ type folder struct {
 	view    *footprint
 	node    crm.NodeID
 	author  author
-	lineage crm.Lineage  // of the base
-	rules   crm.Business // that the masters decide with; nil: none yet
-	left    bool         // a Mutation was settled whose record is not here
+	lineage crm.Lineage // of the base
+	left    bool        // a Mutation was settled whose record is not here
 }
 
 func (r *Replica) newFolder(j *store.JTx, tx *store.Tx) (*folder, error) {
@@ -31,11 +30,6 @@ func (r *Replica) newFolder(j *store.JTx, tx *store.Tx) (*folder, error) {
 	if f.author, err = authorOf(f.view, r.cfg.ID.Site); err != nil {
 		return nil, err
 	}
-	spoken, err := number(j, metaSpoken)
-	if err != nil {
-		return nil, err
-	}
-	f.rules = rule.At(uint16(spoken))
 	f.lineage, err = tx.Lineage()
 	return f, err
 }
@@ -47,7 +41,7 @@ func (f *folder) decide(m *crm.Mutation) (crm.Decision, error) {
 		f.view.traces[saw(anyLink)] = true // see hoped: the masters correct these times
 	}
 	env := f.author.env(m.HLC)
-	env.Lineage, env.Business = f.lineage, f.rules
+	env.Lineage, env.Business = f.lineage, rule.Business{}
 	return crm.Decide(f.view, m, env)
 }
 

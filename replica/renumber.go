@@ -22,7 +22,7 @@ import (
 //     They stay, and the feed will settle them; the masters' chain hashes say which
 //     they are. If they do not tell, or do not remember so far back, all are sent
 //     again: a repeated edit is seen and a lost one is not.
-//   - While two disks were in session at once, a batch of masters below level 3 said of
+//   - While two disks were in session at once, a batch may have said of
 //     a number that it was decided, and it was the other disk's. What this one had under
 //     it is in the tail, and pending after all.
 //   - While the base is moved to restored masters it shows what they have lost. That is

@@ -10,9 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// repairVersion is the version of the protocol that Repair came with.
-const repairVersion = 3
-
 // maxTries is how often what does not match is fetched in one session: some
 // buckets, some buckets, the whole territory. Once a person was told that this
 // does not cure it, a session tries once.
@@ -24,11 +21,9 @@ const maxTries = 3
 //	suspect ── no bucket known ──> sums ── these differ ──> buckets ── right ──> cured
 //	                                                            └── wrong ──> again, whole, incurable
 type repairs struct {
-	version uint16                  // of the protocol
-	resent  []crm.TerritoryID       // version 1 and 2: asked for whole by the Hello
-	number  uint32                  // of the last Repair; 0: none was sent
-	wants   buckets                 // of it, until it was answered; nil: none waits for an answer
-	failed  map[crm.TerritoryID]int // answers with buckets that did not cure
+	number uint32                  // of the last Repair; 0: none was sent
+	wants  buckets                 // of it, until it was answered; nil: none waits for an answer
+	failed map[crm.TerritoryID]int // answers with buckets that did not cure
 }
 
 // ask returns what is to be asked for now, nil if nothing is: while the base is
@@ -43,9 +38,6 @@ func (p *pull) ask() (*syncproto.Repair, error) {
 	wants := q.wanted(p.r.suspected())
 	if len(wants) == 0 || pos.rev == 0 || pos.isMoving() || maps.Equal(wants, q.wants) {
 		return nil, nil
-	}
-	if q.version < repairVersion {
-		return nil, q.resend(wants)
 	}
 	if len(wants) > syncproto.MaxWants {
 		p.r.cfg.Logger.Error("ALARM: the base differs from the masters in so many territories that it is fetched anew", "territories", len(wants))
@@ -67,7 +59,7 @@ func (p *pull) ask() (*syncproto.Repair, error) {
 // asks reports whether ask has something to say.
 func (p *pull) asks() bool {
 	wants, pos := p.repairs.wanted(p.r.suspected()), p.r.position()
-	return len(wants) > 0 && pos.rev > 0 && !pos.isMoving() && p.repairs.version >= repairVersion && !maps.Equal(wants, p.repairs.wants)
+	return len(wants) > 0 && pos.rev > 0 && !pos.isMoving() && !maps.Equal(wants, p.repairs.wants)
 }
 
 // wanted returns what would cure.
@@ -82,16 +74,6 @@ func (q *repairs) wanted(list []suspicion) buckets {
 	return out
 }
 
-// resend returns an error if something is wanted that the Hello did not ask for.
-func (q *repairs) resend(wants buckets) error {
-	for t := range wants {
-		if !slices.Contains(q.resent, t) {
-			return &divergence{found: wants, what: "the territories are asked for whole in the next session"}
-		}
-	}
-	return nil
-}
-
 // judge looks at what became of a final batch. One that was not kept because it
 // does not make the base the master's leads to a repair.
 func (p *pull) judge(c *change, err error) error {
@@ -102,8 +84,6 @@ func (p *pull) judge(c *change, err error) error {
 		p.r.cfg.Metrics.mismatch.Add(float64(len(d.found)))
 		p.r.cfg.Metrics.resync.WithLabelValues("bootstrap").Inc()
 		return errors.Join(err, p.r.resetBase())
-	case diverged && p.repairs.version < repairVersion:
-		return errors.Join(err, p.r.diverged(d), p.r.unstage())
 	case diverged:
 		return p.reject(d)
 	case err != nil:

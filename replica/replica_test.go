@@ -796,15 +796,10 @@ func TestDigest_MismatchIsAlarmedAndRepaired(t *testing.T) {
 				}
 			}
 		})
-		cursor := b.Status().Cursor
+		hello := m.lastHello()
 		m.edit(patch(catalog.Account, "acme", crm.Token{Rev: m.head()}, text(accDescription, "right")))
 		synctest.Wait()
-		b.want(b.Status().Cursor, cursor)
-		b.want(b.Status().Suspect, []crm.TerritoryID{b.territory("north")})
-		b.want(b.field("acme", accDescription), "")
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
-		b.want(m.lastHello().Resend, []crm.TerritoryID{b.territory("north")})
+		b.want(m.lastHello() == hello, true) // repaired within the session
 		b.want(b.field("acme", accDescription), "right")
 		b.want(len(b.Status().Suspect), 0)
 		b.same(m)

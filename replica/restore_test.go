@@ -28,7 +28,7 @@ func (b *branch) backup(m *scripted) backup {
 
 // restore brings the masters, which must be cut off, back to the backup, as those
 // of the next timeline.
-func (b *branch) restore(m *scripted, from backup, version uint16) {
+func (b *branch) restore(m *scripted, from backup) {
 	b.t.Helper()
 	b.want(m.db.Replace(from.path), nil)
 	b.want(m.db.Update(func(tx *store.Tx) error {
@@ -39,5 +39,5 @@ func (b *branch) restore(m *scripted, from backup, version uint16) {
 		next, err := crm.Lineage{Timeline: m.timeline, Forks: of.Forks}.Restored(from.fork, m.timeline+1)
 		return errors.Join(err, tx.SetLineage(next))
 	}), nil)
-	m.set(func() { m.states[replicaN], m.proto, m.timeline = &from.node, version, m.timeline+1 })
+	m.set(func() { m.states[replicaN], m.timeline = &from.node, m.timeline+1 })
 }

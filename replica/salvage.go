@@ -105,10 +105,6 @@ func (s *salvager) entries() (err error) {
 	if s.id, err = s.j.Identity(); err != nil {
 		return err
 	}
-	spoken, err := number(s.j, metaSpoken)
-	if err != nil {
-		return err
-	}
 	err = s.r.base.View(func(tx *store.Tx) error {
 		p, err := readPosition(tx)
 		s.upTo = p.decided
@@ -118,7 +114,7 @@ func (s *salvager) entries() (err error) {
 		return err
 	}
 	for _, u := range s.list {
-		if err := s.entry(u, spoken >= spokenNamed); err != nil {
+		if err := s.entry(u); err != nil {
 			return err
 		}
 	}
@@ -126,8 +122,8 @@ func (s *salvager) entries() (err error) {
 	return setNumber(s.j, metaCompact, 0)
 }
 
-// entry amends one. named says whether the masters take a number without its edit.
-func (s *salvager) entry(u store.Unreadable, named bool) error {
+// entry amends one.
+func (s *salvager) entry(u store.Unreadable) error {
 	after, known := s.after(u)
 	e := store.Entry{Seq: u.Seq, At: u.At, Chain: after}
 	decided := u.Where == store.InTail || u.Seq <= s.upTo
@@ -144,13 +140,9 @@ func (s *salvager) entry(u store.Unreadable, named bool) error {
 		return s.j.Discard(u)
 	case decided:
 		s.gone = append(s.gone, u.Seq)
-	case !known || !named:
-		why := "the edit behind it is damaged too"
-		if known {
-			why = "the masters do not take a number without its edit until all of them have a newer release"
-		}
+	case !known:
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "salvage", Item: s.r.journal.Path(),
-			Message: fmt.Sprintf("edit %d cannot be read, and those behind it cannot be sent without it: %s", u.Seq, why)}
+			Message: fmt.Sprintf("edit %d cannot be read, and those behind it cannot be sent without it: the edit behind it is damaged too", u.Seq)}
 	default:
 		changes, err := s.shown(u.Seq)
 		if err != nil {

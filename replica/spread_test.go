@@ -111,7 +111,6 @@ func newTangleFiles(t *testing.T) tangleFiles {
 	for _, name := range []string{"contact 0", "contact 1", "order 0", "order 1", "line 0", "line 1", "opportunity 0"} {
 		m.edit(makeOp(name, "account 0", "order 0"))
 	}
-	m.proto = syncproto.MaxVersion
 	if o := m.headOffice(time.Now().UnixMilli(), tangleRules()...); o.Kind != crm.Accepted {
 		t.Fatal(o.Message)
 	}
@@ -123,9 +122,6 @@ func newTangleFiles(t *testing.T) tangleFiles {
 	r.advance(func(p *position) { p.timeline = m.timeline }) // as a Welcome has it
 	m.states[replicaN] = &store.NodeState{Node: replicaN}
 	if err := (&pull{r: r}).take((&scriptedFeed{m: m, node: replicaN, fresh: true}).next()); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.journal.Update(func(j *store.JTx) error { return setNumber(j, metaSpoken, uint64(syncproto.MaxVersion)) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.Close(); err != nil {
@@ -182,7 +178,7 @@ func (f tangleFiles) open(t *testing.T, rt rapid.TB) *tangle {
 		t.Fatal(err)
 	}
 	x := &tangle{TB: rt, dir: dir, now: time.Now()}
-	x.m = &scripted{tb: t, db: db, timeline: 1, headNode: 1, seq: f.seq, proto: syncproto.MaxVersion, slow: 300, states: map[crm.NodeID]*store.NodeState{replicaN: {Node: replicaN}},
+	x.m = &scripted{tb: t, db: db, timeline: 1, headNode: 1, seq: f.seq, slow: 300, states: map[crm.NodeID]*store.NodeState{replicaN: {Node: replicaN}},
 		site: map[crm.NodeID]string{replicaN: lisbon}, changed: make(chan struct{}), now: x.tick}
 	x.feed = &scriptedFeed{m: x.m, node: replicaN, cursor: f.head, at: f.head, began: true}
 	x.reopen()

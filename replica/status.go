@@ -65,7 +65,7 @@ func (r *Replica) Status() Status {
 	defer r.mu.Unlock()
 	l, p := &r.link, r.pos
 	s := Status{Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, Ready: ready, Connected: l.talk != nil, Master: l.addr, Candidates: l.choice.candidates(), Moves: l.moves, Relay: relay, RTT: l.rtt, Offset: l.offset,
-		Protocol: l.spoken, Timeline: p.timeline, Cursor: p.rev, Moving: p.isMoving(), Head: max(l.head, p.rev), AsOf: l.asOf, Seq: p.last, Decided: p.decided,
+		Protocol: l.version, Timeline: p.timeline, Cursor: p.rev, Moving: p.isMoving(), Head: max(l.head, p.rev), AsOf: l.asOf, Seq: p.last, Decided: p.decided,
 		Verified: l.verified, Repaired: l.repaired, RepairedRecords: l.repairedRecords, Overwritten: l.overwritten, GivenUp: l.givenUp, Damage: cmp.Or(r.journalDamage, r.spoiled), Staged: p.staged, Target: p.target}
 	for _, at := range r.suspicions {
 		s.Suspect = append(s.Suspect, at.territory)

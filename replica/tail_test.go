@@ -16,18 +16,10 @@ import (
 // backup of their new timeline above the Rev at which it was decided in the old
 // one, and this node has no base to tell the two apart.
 func TestTail_KeepsWhatRestoredMastersLack(t *testing.T) {
-	for name, c := range map[string]struct {
-		version  uint16
-		loseBase bool
-	}{
-		"the base is lost":  {2, true},
-		"no common lineage": {1, false},
-		"the base moves":    {2, false},
-	} {
+	for name, loseBase := range map[string]bool{"the base is lost": true, "the base moves": false} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				m := newScripted(t)
-				m.proto = c.version
 				b := start(t, m, t.TempDir())
 				b.commit(account("before", text(accTerritory, "north")))
 				synctest.Wait()
@@ -38,13 +30,13 @@ func TestTail_KeepsWhatRestoredMastersLack(t *testing.T) {
 				m.cut()
 				synctest.Wait()
 				b.stop()
-				b.restore(m, saved, c.version)
+				b.restore(m, saved)
 				for _, name := range []string{"x", "y", "z"} {
 					m.edit(account(name, text(accTerritory, "north")))
 				}
 				m.set(func() { m.backup, m.down = m.head(), false })
 				dir := copyFiles(t, b.dir)
-				if c.loseBase {
+				if loseBase {
 					b.want(os.Remove(filepath.Join(dir, "base.db")), nil)
 				}
 				d := start(t, m, dir)
@@ -64,7 +56,6 @@ func TestTail_KeepsWhatRestoredMastersLack(t *testing.T) {
 func TestTail_CountsFromTheDecision(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
-		m.proto = 2
 		b := start(t, m, t.TempDir())
 		m.cut()
 		synctest.Wait()
@@ -83,7 +74,7 @@ func TestTail_CountsFromTheDecision(t *testing.T) {
 		b.want(tailEntry(t, b, seq).Seq, seq)
 		m.cut()
 		synctest.Wait()
-		b.restore(m, saved, 2)
+		b.restore(m, saved)
 		reconnect(0)
 		b.want(b.outcome(seq), "accepted")
 		b.want(b.field("offline", accName), "offline")

@@ -15,7 +15,6 @@ import (
 // and its input. It belongs to one goroutine; a node has one Talk at a time.
 type Talk struct {
 	r         *Replica
-	version   uint16 // of the protocol, as the Welcome said
 	pull      pull
 	up        upflow
 	questions questions
@@ -54,14 +53,10 @@ func (r *Replica) Greeted(h *syncproto.Hello, f syncproto.Frame, asked time.Time
 		return nil, err
 	}
 	now := r.cfg.Now()
-	t := &Talk{r: r, version: w.Proto, pull: pull{r: r, repairs: repairs{version: w.Proto, resent: h.Resend}}, up: newUpflow(r, w, now), questions: newQuestions(), heard: now}
+	t := &Talk{r: r, pull: pull{r: r, version: w.Proto}, up: newUpflow(r, w, now), questions: newQuestions(), heard: now}
 	r.welcomed(t, w, asked)
 	return t, nil
 }
-
-// Version returns the version of the protocol that both sides speak after the
-// Welcome.
-func (t *Talk) Version() uint16 { return t.version }
 
 // Hear takes a frame of the master: a batch is in the base when it returns.
 // After an error the conversation is over: end the Talk.

@@ -54,8 +54,7 @@ func moveIn(tx *store.Tx) (l crm.Lineage, ok bool, err error) {
 	return l, err == nil, err
 }
 
-// lineageOf returns the lineage that a Welcome tells of: of version 1 only the
-// timeline.
+// lineageOf returns the lineage that a Welcome tells of.
 func lineageOf(w *syncproto.Welcome) (crm.Lineage, error) {
 	var forks []crm.Fork
 	for _, f := range w.Lineage {

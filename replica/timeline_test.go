@@ -37,7 +37,7 @@ func TestTimeline_CrashWhileTheBaseMoves(t *testing.T) {
 		b.want(m.db.Update(func(tx *store.Tx) error {
 			return tx.SetLineage(crm.Lineage{Timeline: 2, Forks: []crm.Fork{{Timeline: 1, Rev: fork}}})
 		}), nil)
-		m.set(func() { m.states[replicaN], m.timeline, m.down, m.proto, m.holdFeed = &state, 2, false, 2, true })
+		m.set(func() { m.states[replicaN], m.timeline, m.down, m.holdFeed = &state, 2, false, true })
 		time.Sleep(time.Minute) // the next session comes after a random time
 		synctest.Wait()
 		m.set(func() { m.down = true })
@@ -84,7 +84,7 @@ func TestTimeline_ShowsItsEditsOnADiskThatDoesNotConfirm(t *testing.T) {
 		synctest.Wait()
 		m.cut()
 		synctest.Wait()
-		b.restore(m, saved, 2)
+		b.restore(m, saved)
 		m.set(func() { m.down, m.holdFeed, m.busy = false, true, 1<<20 })
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -156,7 +156,7 @@ func TestTimeline_ForgetsLostOutcomesOfOthers(t *testing.T) {
 			return nil
 		}), nil)
 		m.cut()
-		b.restore(m, saved, 2)
+		b.restore(m, saved)
 		m.heal()
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -195,7 +195,7 @@ func TestPurge_ANoteThatTellsLessAfterARestore(t *testing.T) {
 		b.want(holds(t, b.dir, "TYPED"), true)
 
 		m.cut()
-		b.restore(m, saved, 2)
+		b.restore(m, saved)
 		m.set(func() { m.holdFeed = true })
 		m.heal()
 		time.Sleep(time.Minute)

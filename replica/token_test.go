@@ -80,31 +80,23 @@ func (b *branch) outboxTimelines() (out []uint64) {
 	return out
 }
 
-func (b *branch) speak(version uint64) {
-	b.t.Helper()
-	b.want(b.journal.Update(func(j *store.JTx) error { return setNumber(j, metaSpoken, version) }), nil)
-}
-
-// An edit names its timeline once the masters were heard to read that, also when
-// they are out of reach again. What was written before stays as it is.
-func TestCommit_NamesTheTimelineOnceTheMastersReadIt(t *testing.T) {
+// An edit names its timeline also while the masters are out of reach.
+func TestCommit_NamesTheTimeline(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
 		b := start(t, m, t.TempDir())
 		m.cut()
 		b.commit(account("one", text(accTerritory, "north")))
-		b.speak(1)
 		b.commit(account("two", text(accTerritory, "north")))
-		b.speak(spokenNamed)
 		seq := b.commit(account("three", text(accTerritory, "north")))
-		b.want(b.outboxTimelines(), []uint64{0, 0, 1})
+		b.want(b.outboxTimelines(), []uint64{1, 1, 1})
 		b.sound()
 		b.stop()
 		b.want(b.Close(), nil)
 
 		b = open(t, m, b.dir)
 		b.commit(patch(catalog.Account, "three", b.token("three"), text(accDescription, "after a restart")))
-		b.want(b.outboxTimelines(), []uint64{0, 0, 1, 1})
+		b.want(b.outboxTimelines(), []uint64{1, 1, 1, 1})
 		b.want(m.db.Update(func(tx *store.Tx) error { return tx.SetTimeline(1) }), nil)
 		m.heal()
 		b.run(m)
@@ -148,19 +140,17 @@ func restored(t *testing.T, m *scripted, b *branch, meanwhile func()) crm.Lineag
 // since, though its Rev is as high.
 func TestCommit_ATokenOfAnEarlierTimeline(t *testing.T) {
 	for name, c := range map[string]struct {
-		version uint64
 		told    bool // the branch knows the lineage
 		late    bool // the screen was opened after the backup
 		field   crm.FieldID
 		outcome string
 	}{
-		"of the lost edit":                       {spokenNamed, true, true, accDescription, "merged"},
-		"of the lost edit, another field":        {spokenNamed, true, true, accName, "accepted"},
-		"before the backup":                      {spokenNamed, true, false, accName, "accepted"},
-		"before the backup, the changed field":   {spokenNamed, true, false, accDescription, "merged"},
-		"where the lineage is not known":         {spokenNamed, false, true, accDescription, "merged"},
-		"where the lineage is not known, before": {spokenNamed, false, false, accName, "merged"},
-		"version 1":                              {1, true, true, accDescription, "merged"},
+		"of the lost edit":                       {true, true, accDescription, "merged"},
+		"of the lost edit, another field":        {true, true, accName, "accepted"},
+		"before the backup":                      {true, false, accName, "accepted"},
+		"before the backup, the changed field":   {true, false, accDescription, "merged"},
+		"where the lineage is not known":         {false, true, accDescription, "merged"},
+		"where the lineage is not known, before": {false, false, accName, "merged"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -177,7 +167,6 @@ func TestCommit_ATokenOfAnEarlierTimeline(t *testing.T) {
 				if c.told {
 					b.want(b.base.Update(func(tx *store.Tx) error { return tx.SetLineage(lineage) }), nil)
 				}
-				b.speak(c.version)
 				seq := b.commit(patch(catalog.Account, "acme", seen, text(c.field, "mine")))
 				_, err := b.Await(t.Context(), seq)
 				b.want(err, nil)
@@ -197,7 +186,6 @@ func TestCommit_AnEditThatCrossesARestore(t *testing.T) {
 		m := newScripted(t)
 		m.edit(account("acme", text(accTerritory, "north"), text(accDescription, "start")))
 		b := start(t, m, t.TempDir())
-		b.speak(spokenNamed)
 		m.set(func() { m.busy = 1 << 20 })
 		var made, other crm.Seq
 		restored(t, m, b, func() {
@@ -258,7 +246,6 @@ func TestCommit_ReplacesOwnEditsOverARestoreOnlyIfTheyWereShown(t *testing.T) {
 				m := newScripted(t)
 				m.edit(account("acme", text(accTerritory, "north"), text(accDescription, "start")))
 				b := start(t, m, t.TempDir())
-				b.speak(spokenNamed)
 				saved := b.backup(m)
 				m.set(func() { m.busy = 1 << 20 })
 				seen := b.token("acme")
@@ -272,7 +259,7 @@ func TestCommit_ReplacesOwnEditsOverARestoreOnlyIfTheyWereShown(t *testing.T) {
 				synctest.Wait()
 				m.cut()
 				synctest.Wait()
-				b.restore(m, saved, 2)
+				b.restore(m, saved)
 				if c.moving {
 					m.set(func() { m.down, m.holdFeed = false, true })
 					time.Sleep(time.Minute)
@@ -300,7 +287,6 @@ func TestCommit_ANoteCanBeAppliedAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newScripted(t)
 		b := start(t, m, t.TempDir())
-		b.speak(spokenNamed)
 		b.commit(account("acme", text(accTerritory, "north")))
 		synctest.Wait()
 		m.cut()

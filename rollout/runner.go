@@ -30,7 +30,6 @@ type Masters interface {
 type Runner struct {
 	Cluster string // its id
 	Masters Masters
-	Level   func() uint16 // that the masters have activated
 	Health  func(context.Context) (Health, error)
 	Matrix  func() *wan.Matrix
 	Now     func() time.Time
@@ -84,9 +83,6 @@ func (r *Runner) Fleet(ctx context.Context) (planfile.Cluster, error) {
 func (r *Runner) Apply(ctx context.Context, actor string, p *planfile.Plan, o Options) error {
 	if err := Intact(p); err != nil {
 		return err
-	}
-	if r.Level() < crm.LevelRollout {
-		return refusal(crm.CodeUnavailable, "not every master knows rollouts yet: see `tradepost upgrade status`")
 	}
 	s, h, err := r.look(ctx)
 	if err != nil || s.Digest == p.Digest && (s.State.Active() || s.State == Done && len(s.Drift()) == 0) {

@@ -217,7 +217,7 @@ func TestAdversary_Replica(t *testing.T) {
 			return push(1, f.edit(1, crm.ChainHash{}, func(m *crm.Mutation) { m.Node = branchNode }))
 		}), syncproto.KindRefused, crm.CodeForbidden, 0},
 		{"a number that is not the push's", says1(func(f *thief) syncproto.Frame { return push(1, f.edit(2, crm.ChainHash{}, nil)) }), syncproto.KindRefused, crm.CodeForbidden, 0},
-		{"a gap", says1(func(f *thief) syncproto.Frame { return push(9, f.edit(9, crm.ChainHash{}, nil)) }), syncproto.KindGap, "", 1},
+		{"a gap", says1(func(f *thief) syncproto.Frame { return push(9, f.edit(9, crm.ChainHash{8}, nil)) }), syncproto.KindGap, "", 1},
 		{"a fork", says(func(f *thief) []syncproto.Frame {
 			return []syncproto.Frame{push(1, f.edit(1, crm.ChainHash{}, nil)), push(1, f.edit(1, crm.ChainHash{}, func(m *crm.Mutation) { m.Actor = "mallory" }))}
 		}), syncproto.KindFrozen, crm.CodeFrozen, 1},

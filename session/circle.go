@@ -70,9 +70,6 @@ func (r *Roster) since(relay, n crm.NodeID) crm.Rev {
 // what became of their Mutations where that is more than acceptance. If that does
 // not fit, the batch becomes a part without records.
 func (p *packer) nodes(r *Roster) error {
-	if p.version < versionRelays {
-		return nil
-	}
 	p.circle.follow(r, p.node)
 	for _, id := range p.circle.nodes {
 		st, known, err := p.tx.Node(id)

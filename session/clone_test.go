@@ -27,17 +27,14 @@ func TestClone_PendingEditsTakeEffectOnce(t *testing.T) {
 	for _, c := range []struct {
 		pending, after, own int // edits before the copy, of the original after it, and of the copy
 		again               int // edits that take effect twice
-		level               uint64
 	}{
-		{pending: 2, after: 2, own: 1, level: 3},
-		{pending: 3, after: 4, own: 0, level: 3},                                // nothing but what the masters have
-		{pending: 0, after: 3, own: 2, level: 3},                                // nothing in common
-		{pending: 1, after: syncproto.MaxTrail + 1, own: 1, again: 1, level: 3}, // too long ago for the masters to remember
-		{pending: 2, after: 2, own: 1, again: 2, level: 2},                      // masters that do not tell
+		{pending: 2, after: 2, own: 1},
+		{pending: 3, after: 4, own: 0},                                // nothing but what the masters have
+		{pending: 0, after: 3, own: 2},                                // nothing in common
+		{pending: 1, after: syncproto.MaxTrail + 1, own: 1, again: 1}, // too long ago for the masters to remember
 	} {
-		t.Run(fmt.Sprintf("%d shared, %d and %d, level %d", c.pending, c.after, c.own, c.level), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d shared, %d and %d", c.pending, c.after, c.own), func(t *testing.T) {
 			w := newWorld(t)
-			w.apply(master.ActivateEntry{Level: c.level})
 			w.must(w.connect())
 			w.must(w.pump())
 			acme := w.account("acme")
@@ -122,26 +119,21 @@ func TestClone_KeepsWhatNoBackupCovers(t *testing.T) {
 }
 
 // A branch edits offline and is started again. Meanwhile a copy of its disk has come
-// and shipped more edits than that: none of the branch's own is taken for one of them,
-// whether the masters tell where the histories part or not.
+// and shipped more edits than that: none of the branch's own is taken for one of them.
 func TestClone_OvertakesTheOriginal(t *testing.T) {
-	for level := uint64(1); level <= uint64(syncproto.MaxVersion); level++ {
-		t.Run(fmt.Sprintf("level %d", level), func(t *testing.T) {
-			w := newCountedAt(t, level)
-			original, copied := w.dir, w.copyDisk()
-			w.add(2)
-			w.openOn(copied)
-			w.add(4)
-			w.must(w.connect())
-			w.must(w.pump())
-			w.hangUp()
-			w.openOn(original)
-			w.must(w.connect())
-			w.must(w.pump())
-			w.equal()
-			w.counts()
-		})
-	}
+	w := newCounted(t)
+	original, copied := w.dir, w.copyDisk()
+	w.add(2)
+	w.openOn(copied)
+	w.add(4)
+	w.must(w.connect())
+	w.must(w.pump())
+	w.hangUp()
+	w.openOn(original)
+	w.must(w.connect())
+	w.must(w.pump())
+	w.equal()
+	w.counts()
 }
 
 // copyDisk copies the branch's files, as a clone of its disk has them.

@@ -45,6 +45,7 @@ func before(lies ...syncproto.Frame) func(*world, syncproto.Frame) []syncproto.F
 // edit that waits stays in the outbox, and is decided once when the master is
 // honest again.
 func TestAdversary_Master(t *testing.T) {
+	const repaired crm.Code = "repaired" // the branch drops the batch, and asks for a repair in the same session
 	restamp := func(rev crm.Rev) func(*world, *crm.Record) {
 		return func(_ *world, r *crm.Record) {
 			r.Stamp.Rev = rev
@@ -71,18 +72,18 @@ func TestAdversary_Master(t *testing.T) {
 		{"a record that goes back", inRecord(restamp(1)), syncproto.CodeFrame},
 		{"bytes that are no record", inBatch(func(_ *world, b *syncproto.Batch) { b.Items[0].Body = []byte{1, 2, 3} }), syncproto.CodeFrame},
 		{"a tombstone that lives", inBatch(func(_ *world, b *syncproto.Batch) { b.Items[0].Kind = syncproto.ItemDeleted }), syncproto.CodeFrame},
-		{"a record that is another one's part", inBatch(func(_ *world, b *syncproto.Batch) { b.Items[0].ID[15]++; b.Items[0].Partial = true }), crm.CodeInternal},
-		{"a record of no entity", inBatch(func(_ *world, b *syncproto.Batch) { b.Items[0].Entity = 60_000 }), crm.CodeInternal},
+		{"a record that is another one's part", inBatch(func(_ *world, b *syncproto.Batch) { b.Items[0].ID[15]++; b.Items[0].Partial = true }), repaired},
+		{"a record of no entity", inBatch(func(_ *world, b *syncproto.Batch) { b.Items[0].Entity = 60_000 }), repaired},
 		{"another value", inBatch(func(w *world, b *syncproto.Batch) {
 			rec, err := crm.DecodeRecord(b.Items[0].Entity, b.Items[0].ID, b.Items[0].Body)
 			w.must(err)
 			rec.Cells[0].Value = crm.TextValue("forged")
 			b.Items[0].Body = crm.AppendRecord(nil, rec)
-		}), crm.CodeInternal},
-		{"a removed record", inBatch(func(_ *world, b *syncproto.Batch) { b.Items = nil }), crm.CodeInternal},
+		}), repaired},
+		{"a removed record", inBatch(func(_ *world, b *syncproto.Batch) { b.Items = nil }), repaired},
 		{"a Hello", before(&syncproto.Hello{NextSeq: 1}), syncproto.CodeFrame},
 		{"a Push", before(&syncproto.Push{First: 1, Mutations: [][]byte{make([]byte, 64)}}), syncproto.CodeFrame},
-		{"a second Welcome", before(&syncproto.Welcome{Proto: 1, Timeline: 99, Incarnation: 9}), syncproto.CodeFrame},
+		{"a second Welcome", before(&syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: 99, Incarnation: 9}), syncproto.CodeFrame},
 		{"it took what was not sent", before(&syncproto.Pushed{Seq: 1 << 40}), ""},
 		{"it waits for what was never made", before(&syncproto.Gap{Expected: 1 << 40}), ""},
 		{"it is busy for an hour", before(&syncproto.Busy{RetryAfterMillis: 3_600_000}), ""},
@@ -103,15 +104,19 @@ func TestAdversary_Master(t *testing.T) {
 				Cells: []crm.Input{{Field: accName, Value: crm.TextValue("Renamed")}}})
 			w.mangle = func(f syncproto.Frame) []syncproto.Frame { return tt.lie(w, f) }
 			err := w.deliverOne()
-			if (err != nil) != (tt.code != "") || err != nil && crm.CodeOf(err) != tt.code {
+			ends := tt.code != "" && tt.code != repaired
+			if (err != nil) != ends || ends && crm.CodeOf(err) != tt.code {
 				t.Errorf("ended with %v, want %q", err, tt.code)
 			}
-			if s := w.branch.Status(); err != nil && s.Cursor != cursor || s.Decided != 1 {
+			if s := w.branch.Status(); tt.code == repaired && len(s.Suspect) == 0 {
+				t.Error("no territory is suspect")
+			}
+			if s := w.branch.Status(); tt.code != "" && s.Cursor != cursor || s.Decided != 1 {
 				t.Errorf("the base went from %d on to %d, %d edits decided", cursor, s.Cursor, s.Decided)
 			}
 			seq := w.commit(w.account("waits"))
 			w.mangle = nil
-			if tt.code != "" {
+			if ends {
 				w.must(w.connect())
 			}
 			w.must(w.pass(2 * time.Minute))

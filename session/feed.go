@@ -37,7 +37,6 @@ type Feed struct {
 	node    crm.NodeID
 	site    string
 	server  crm.NodeID // who serves, if it is a relay; 0: a master
-	version uint16     // of the protocol that the replica speaks
 	part    int        // size at which a catch-up is cut, in bytes
 
 	timeline uint64  // that the replica was welcomed to
@@ -69,9 +68,9 @@ type way struct {
 }
 
 // NewFeed returns the feed of a replica of the site that was welcomed on its
-// Hello. From version 3 on what a replica wants mended it says in a Repair.
+// Hello.
 func NewFeed(rosters *Rosters, site string, h *syncproto.Hello, w *syncproto.Welcome) *Feed {
-	f := &Feed{rosters: rosters, node: h.Node, site: site, version: w.Proto, part: partSize, timeline: w.Timeline, ways: map[crm.TerritoryID]*way{}, resend: map[crm.TerritoryID]bool{}, digests: map[crm.TerritoryID]bool{}}
+	f := &Feed{rosters: rosters, node: h.Node, site: site, part: partSize, timeline: w.Timeline, ways: map[crm.TerritoryID]*way{}, resend: map[crm.TerritoryID]bool{}, digests: map[crm.TerritoryID]bool{}}
 	if h.Timeline != w.Timeline {
 		return f // the Cursor means nothing here: everything is sent whole
 	}
@@ -90,7 +89,7 @@ func (f *Feed) Cursor() crm.Rev { return f.cursor }
 // with the next final batch. What it wants of territories that are not granted is
 // left out.
 func (f *Feed) Rewind(r *syncproto.Repair) {
-	*f = Feed{rosters: f.rosters, node: f.node, site: f.site, server: f.server, version: f.version, part: f.part, timeline: f.timeline, cursor: r.Cursor, upto: r.Cursor, repair: r.Number,
+	*f = Feed{rosters: f.rosters, node: f.node, site: f.site, server: f.server, part: f.part, timeline: f.timeline, cursor: r.Cursor, upto: r.Cursor, repair: r.Number,
 		ways: map[crm.TerritoryID]*way{}, digests: map[crm.TerritoryID]bool{}, wants: map[crm.TerritoryID]syncproto.BucketSet{}}
 	for _, w := range r.Wants {
 		f.wants[w.Territory] = w.Buckets
@@ -176,7 +175,7 @@ func (f *Feed) Next(tx *store.Tx) (*syncproto.Batch, error) {
 			b.Buckets = append(b.Buckets, syncproto.WholeBuckets{Territory: t, Set: w.mend})
 		}
 	}
-	if f.version >= versionRelays && kept.trimmed > f.trimmed {
+	if kept.trimmed > f.trimmed {
 		b.Trimmed = kept.trimmed
 	}
 	p := &packer{Feed: f, tx: tx, batch: b, left: f.part}
@@ -236,7 +235,7 @@ func (f *Feed) begin(t crm.TerritoryID, granted, head, kept crm.Rev) *way {
 	case !f.staged:
 		w.skip = head
 	default:
-		w.lost = f.upto < kept && f.version >= versionRelays
+		w.lost = f.upto < kept
 	}
 	return w
 }

@@ -97,7 +97,6 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 		if err != nil {
 			return err
 		}
-		conn.Speak(conn.Version())
 		switch f := f.(type) {
 		case *syncproto.Hello:
 			select {

@@ -13,10 +13,6 @@ func FrozenAdvice(n crm.NodeID) string {
 	return fmt.Sprintf("two disks have made edits under this node's number, and each keeps its own; stop one of them and run `tradepost node thaw %d` at the master that leads, which lets the other one go on", n)
 }
 
-// VersionThaw is the version from which on a frozen node can be thawed: numbers may
-// be left out between two Mutations that are chained to each other.
-const VersionThaw = 3
-
 // sinceName is the name of the store's blob that says since when a node is frozen
 // or, if it is not, since when a thaw waits for one of its disks: Unix
 // milliseconds, 8 bytes big-endian.

@@ -24,7 +24,7 @@ func conversation(tb testing.TB, frames ...syncproto.Frame) []byte {
 	tb.Helper()
 	var out []byte
 	for _, f := range frames {
-		raw, err := syncproto.AppendFrame(nil, syncproto.MaxVersion, f)
+		raw, err := syncproto.AppendFrame(nil, f)
 		if err != nil {
 			tb.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func nextFrame(b []byte) (syncproto.Frame, []byte) {
 	if width <= 0 || n > uint64(len(b)-width) {
 		return nil, nil
 	}
-	f, err := syncproto.DecodeFrame(b[width:][:n], syncproto.MaxVersion)
+	f, err := syncproto.DecodeFrame(b[width:][:n])
 	if err != nil {
 		return nil, nil
 	}
@@ -108,7 +108,7 @@ func judgeAct(t *testing.T, act session.Act) {
 		t.Fatalf("%d frames at once", len(act.Send))
 	}
 	for _, f := range act.Send {
-		if _, err := syncproto.AppendFrame(nil, syncproto.MaxVersion, f); err != nil {
+		if _, err := syncproto.AppendFrame(nil, f); err != nil {
 			t.Fatalf("it sends what cannot be sent: %v", err)
 		}
 	}

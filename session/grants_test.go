@@ -1,14 +1,12 @@
 package session_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -28,27 +26,25 @@ func TestGrants_ChangeAmidACatchUp(t *testing.T) {
 			g.patch(accTerr, crm.TextValue("west"))
 		}},
 	} {
-		for _, version := range []uint16{1, syncproto.MaxVersion} {
-			t.Run(fmt.Sprint(c.name, ", version ", version), func(t *testing.T) {
-				g := newGranted(t, version, map[string]string{"lost": "north", "given anew": "south"}[c.name])
-				c.behind(g)
-				parts := 0
-				g.mangle = func(f syncproto.Frame) []syncproto.Frame {
-					if b, ok := f.(*syncproto.Batch); ok && !b.Final {
-						if parts++; parts == 1 {
-							c.amid(g)
-						}
+		t.Run(c.name, func(t *testing.T) {
+			g := newGranted(t, map[string]string{"lost": "north", "given anew": "south"}[c.name])
+			c.behind(g)
+			parts := 0
+			g.mangle = func(f syncproto.Frame) []syncproto.Frame {
+				if b, ok := f.(*syncproto.Batch); ok && !b.Final {
+					if parts++; parts == 1 {
+						c.amid(g)
 					}
-					return []syncproto.Frame{f}
 				}
-				g.must(g.connect())
-				g.must(g.pass(time.Second))
-				if n := g.count("↑repair"); n > 0 || parts == 0 {
-					t.Errorf("%d parts, %d repairs", parts, n)
-				}
-				g.equal()
-			})
-		}
+				return []syncproto.Frame{f}
+			}
+			g.must(g.connect())
+			g.must(g.pass(time.Second))
+			if n := g.count("↑repair"); n > 0 || parts == 0 {
+				t.Errorf("%d parts, %d repairs", parts, n)
+			}
+			g.equal()
+		})
 	}
 }
 
@@ -59,11 +55,8 @@ type granted struct {
 	accounts []crm.RecordID
 }
 
-func newGranted(t *testing.T, version uint16, territory string) *granted {
+func newGranted(t *testing.T, territory string) *granted {
 	g := &granted{world: newWorld(t)}
-	if version > 1 {
-		g.apply(master.ActivateEntry{Level: uint64(version)})
-	}
 	g.office(g.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue("west"), crm.TerritoryName, crm.TextValue("West")))
 	g.grant("north", "south")
 	for range 30 {

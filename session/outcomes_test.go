@@ -10,45 +10,34 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // A branch whose base is gone gets it anew, however many of its edits were not
-// plainly accepted: what became of each comes with its sentence, in every version.
+// plainly accepted: what became of each comes with its sentence.
 func TestOutcomes_MoreThanAFrameHolds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	for _, version := range []uint16{1, syncproto.MaxVersion} {
-		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
-			w := newWorld(t)
-			if version > 1 {
-				w.apply(master.ActivateEntry{Level: uint64(version)})
-			}
-			w.must(w.connect())
-			w.must(w.pass(time.Second))
-			w.hangUp()
-			w.decided(edits)
-			w.must(w.branch.Close())
-			w.must(os.Remove(filepath.Join(w.dir, "base.db")))
-			var err error
-			w.branch, err = replica.Open(w.config)
-			w.must(err)
-			w.must(w.connect())
-			if v := w.up.Version(); v != version {
-				t.Fatalf("version %d is spoken", v)
-			}
-			w.must(w.pass(time.Minute))
-			w.equal()
-			for _, seq := range []crm.Seq{1, edits / 2, edits} {
-				if o, ok, err := w.branch.Outcome(seq); err != nil || !ok || o.Kind != crm.Rejected || o.Message != sentence(seq) {
-					t.Errorf("edit %d: %+v %v %v", seq, o, ok, err)
-				}
-			}
-		})
+	w := newWorld(t)
+	w.must(w.connect())
+	w.must(w.pass(time.Second))
+	w.hangUp()
+	w.decided(edits)
+	w.must(w.branch.Close())
+	w.must(os.Remove(filepath.Join(w.dir, "base.db")))
+	var err error
+	w.branch, err = replica.Open(w.config)
+	w.must(err)
+	w.must(w.connect())
+	w.must(w.pass(time.Minute))
+	w.equal()
+	for _, seq := range []crm.Seq{1, edits / 2, edits} {
+		if o, ok, err := w.branch.Outcome(seq); err != nil || !ok || o.Kind != crm.Rejected || o.Message != sentence(seq) {
+			t.Errorf("edit %d: %+v %v %v", seq, o, ok, err)
+		}
 	}
 }
 
@@ -87,7 +76,7 @@ func TestOutcomes_OfALostTerritoryInParts(t *testing.T) {
 func TestOutcomes_InTheMiddleOfACatchUp(t *testing.T) {
 	w := newWorld(t)
 	for range 40 {
-		w.office(w.create(catalog.Account, accName, crm.TextValue("a"), accTerr, crm.TextValue("north"), accTags, crm.ChoicesValue(strings.Repeat("x", 30_000))))
+		w.office(w.create(catalog.Account, accName, crm.TextValue("a"), accTerr, crm.TextValue("north"), accDescription, crm.TextValue(strings.Repeat("x", 30_000))))
 	}
 	var upto crm.Rev
 	parts := 0

@@ -19,10 +19,10 @@ const (
 // An outflow says when a replica is sent what: batches and questions. It is the
 // half of a conversation that comes down, and belongs to one goroutine.
 type outflow struct {
-	srv    *Server
-	feed   *Feed
-	spoken uint16 // the version of the session
-	most   uint16 // the newest that both sides know
+	srv     *Server
+	feed    *Feed
+	version uint16 // the version of the session
+	most    uint16 // the newest that both sides know
 
 	read   bool      // a batch was read
 	head   crm.Rev   // its To
@@ -37,7 +37,7 @@ type outflow struct {
 func newOutflow(s *Server, site string, h *syncproto.Hello, w *syncproto.Welcome, now time.Time) outflow {
 	f := NewFeed(&s.rosters, site, h, w)
 	f.server, f.part = s.cfg.Relay, s.cfg.PartSize
-	return outflow{srv: s, feed: f, spoken: w.Proto, most: min(h.ProtoMax, s.cfg.Protocol), beatAt: now, repairs: repairs{left: repairBurst, at: now}}
+	return outflow{srv: s, feed: f, version: w.Proto, most: min(h.ProtoMax, s.cfg.Protocol), beatAt: now, repairs: repairs{left: repairBurst, at: now}}
 }
 
 // due returns what is to be sent now: a question, and at most one batch.
@@ -63,12 +63,12 @@ func (o *outflow) due(now time.Time) ([]syncproto.Frame, error) {
 // current returns errOutdated once the log has activated a newer version than the
 // session's that both sides know.
 func (o *outflow) current() error {
-	if o.spoken >= o.most {
+	if o.version >= o.most {
 		return nil
 	}
 	return o.srv.cfg.DB.View(func(tx *store.Tx) error {
 		level, err := LevelIn(tx)
-		if err == nil && min(level, o.most) > o.spoken {
+		if err == nil && min(level, o.most) > o.version {
 			err = errOutdated
 		}
 		return err
@@ -150,8 +150,6 @@ func (o *outflow) next(now time.Time) time.Time {
 // answer completes the answer to a question that came at q.T2.
 func (o *outflow) answer(q *syncproto.Heartbeat, now time.Time) *syncproto.Heartbeat {
 	q.Reply, q.T3, q.Head = true, now.UnixMilli(), o.srv.cfg.Head()
-	if o.spoken >= versionRelays {
-		q.AgeMillis = o.srv.age()
-	}
+	q.AgeMillis = o.srv.age()
 	return q
 }

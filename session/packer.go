@@ -107,9 +107,7 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 			return it, false, nil // never sent, or its new territory's feed had it
 		}
 		it.Kind, it.Rev = syncproto.ItemLeft, entry.Rev
-		if p.version >= versionRelays {
-			it.Territory = t
-		}
+		it.Territory = t
 		return it, true, nil
 	case r == nil:
 		return it, false, &crm.Error{Code: crm.CodeCorrupt, Op: "read feed", Item: entry.ID.String(), Message: "the feed names a record that is not there; run `tradepost check`"}

@@ -149,9 +149,8 @@ func (s *storm) stay(ctx context.Context, wg *sync.WaitGroup, incarnation crm.In
 	})
 	conn := syncproto.NewConn(near)
 	s.must(conn.Send(&syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: "c1", Node: crm.NodeID(s.nodes[0].Node), Incarnation: incarnation, NextSeq: 1, Bootstrap: true, Sent: time.Now().UnixMilli()}))
-	f, err := conn.Receive()
+	_, err := conn.Receive()
 	s.must(err)
-	conn.Speak(f.(*syncproto.Welcome).Proto)
 	told := make(chan crm.Code, 1)
 	wg.Go(func() {
 		defer conn.Close()

@@ -70,26 +70,19 @@ func (s Standing) servedBy(relay crm.NodeID) error {
 	return nil
 }
 
-// versionRelays is the version from which on relays serve: before it nobody could
-// tell how old a head is.
-const versionRelays = 3
-
 // relays judges whether a relay can serve a node that was welcomed above. The
 // error has code not_served, or stale if it may be able to a little later.
-func (s *Server) relays(st Standing, h *syncproto.Hello, w *syncproto.Welcome) error {
+func (s *Server) relays(st Standing, w *syncproto.Welcome) error {
 	switch {
 	case st.Timeline != w.Timeline || !st.Listed && st.Head < w.Head:
 		return &crm.Error{Code: crm.CodeStale, Op: "connect", Message: "this relay is behind the masters"}
-	case min(w.Proto, h.ProtoMax, s.cfg.Protocol) < versionRelays:
-		return &crm.Error{Code: crm.CodeStale, Op: "connect", Message: "relays serve from version 3 of the protocol on"}
 	case !st.Listed:
 		return nil // Belongs says why
 	}
 	return st.servedBy(s.cfg.Relay)
 }
 
-// age is how long ago the head was known to be the leader's, for a frame of
-// versionRelays; the highest if nobody knows.
+// age is how long ago the head was known to be the leader's; the highest if nobody knows.
 func (s *Server) age() uint32 {
 	if s.cfg.Age == nil {
 		return 0

@@ -29,7 +29,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A mender is a world that speaks version 3, and whose branch's files can be
+// A mender is a world whose branch's files can be
 // damaged behind its back.
 type mender struct {
 	*world
@@ -44,7 +44,6 @@ type mender struct {
 func newMender(t *testing.T, accounts int) *mender {
 	t.Helper()
 	m := &mender{world: newWorld(t), dir: t.TempDir()}
-	m.apply(master.ActivateEntry{Level: 3})
 	m.must(m.branch.Close())
 	m.open()
 	m.watch()
@@ -72,7 +71,7 @@ func (m *mender) open() {
 // watch notes what the master sends, and lets other spoil it.
 func (m *mender) watch(spoil ...func(*syncproto.Batch)) {
 	m.mangle = func(f syncproto.Frame) []syncproto.Frame {
-		raw, err := syncproto.AppendFrame(nil, syncproto.MaxVersion, f)
+		raw, err := syncproto.AppendFrame(nil, f)
 		m.must(err)
 		m.bytes += len(raw)
 		if b, ok := f.(*syncproto.Batch); ok {
@@ -763,40 +762,6 @@ func TestRepair_OfATombstone(t *testing.T) {
 		if m.alarms() != 1 || m.count("↑repair") > 0 || m.branch.Status().Damage != "" {
 			t.Errorf("%d alarms, %v, %+v", m.alarms(), m.world.log, m.branch.Status())
 		}
-	}
-}
-
-// A master that speaks an older version is asked for the territory whole, in the
-// next session.
-func TestRepair_WithoutRepair(t *testing.T) {
-	m := &mender{world: newWorld(t), dir: t.TempDir()}
-	m.must(m.branch.Close())
-	m.open()
-	m.watch()
-	for range 20 {
-		m.office(m.create(catalog.Account, accName, crm.TextValue("account"), accTerr, crm.TextValue("north")))
-	}
-	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.equal()
-	m.forge(2)
-	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.forget()
-	if m.scrub() == 0 {
-		t.Fatal("the scrub found nothing")
-	}
-	if err := m.pass(time.Second); err == nil {
-		t.Fatal("the session went on, which cannot ask")
-	}
-	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.equal()
-	if m.count("↑repair") > 0 || len(m.batches) == 0 || len(m.batches[0].Whole) != 1 || m.up.Version() != 1 || m.alarms() != 1 {
-		t.Errorf("version %d, %v, %d alarms", m.up.Version(), m.world.log, m.alarms())
-	}
-	if m.scrub() != 0 {
-		t.Error("damage is left")
 	}
 }
 

@@ -40,7 +40,7 @@ type NodeFacts struct {
 	Told    time.Time // when the node told it; zero: never
 	Lease   string    // that it has signed last, as auth.ReadLease takes it
 
-	Protocol uint16 // the newest version that it says it speaks; 0: it has not said, as those before 4
+	Protocol uint16 // the newest version that it says it speaks; 0: it has not said yet
 }
 
 // SiteFacts is a site's record.

@@ -13,7 +13,6 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -156,50 +155,14 @@ func (m *mender) tidy() {
 	}
 }
 
-// Masters that do not take a number without its edit yet are sent what stands before
-// it, and the feed goes on; once they do, the rest follows.
-func TestSalvage_WaitsForTheMasters(t *testing.T) {
-	m := &mender{world: newWorld(t), dir: t.TempDir()}
-	m.must(m.branch.Close())
-	m.open()
-	m.watch()
-	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.hangUp()
-	first, second := m.commit(m.account("first")), m.commit(m.account("second"))
-	third := m.commit(m.account("third"))
-	m.rotten("outbox", map[crm.Seq]int{second: -1})
-	m.scrubJournal()
-	if _, err := m.branch.Tidy(t.Context()); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), "edit 2 ") {
-		t.Errorf("tidy: %v", err)
-	}
-	m.must(m.connect())
-	m.office(m.create(catalog.Account, accName, crm.TextValue("elsewhere"), accTerr, crm.TextValue("north")))
-	m.must(m.pass(time.Minute))
-	if s := m.branch.Status(); s.Cursor != m.fsm.Head() || s.Decided != first || s.Damage == "" {
-		t.Errorf("%+v, the master is at %d", s, m.fsm.Head())
-	}
-	m.apply(master.ActivateEntry{Level: 3})
-	m.must(m.connect())
-	m.tidy()
-	m.must(m.pass(time.Minute))
-	m.equal()
-	if o, ok, err := m.branch.Outcome(third); err != nil || !ok || o.Kind != crm.Accepted {
-		t.Errorf("the edit behind: %+v %v %v", o, ok, err)
-	}
-}
-
 // The masters have an edit whose bytes were damaged before the branch heard that it was
-// decided. The branch goes on from there, whatever version they speak.
+// decided. The branch goes on from there.
 func TestSalvage_OfAnEditThatTheMastersHave(t *testing.T) {
 	for name, tt := range map[string]struct {
-		raised bool // to version 3, after the damage
-		bits   map[crm.Seq]int
+		bits map[crm.Seq]int
 	}{
-		"alone":                        {false, map[crm.Seq]int{2: -2}},
-		"and the one behind":           {false, map[crm.Seq]int{2: -2, 3: entryAt}},
-		"the version rises":            {true, map[crm.Seq]int{2: -2}},
-		"and the one behind, it rises": {true, map[crm.Seq]int{2: -2, 3: entryAt}},
+		"alone":              {map[crm.Seq]int{2: -2}},
+		"and the one behind": {map[crm.Seq]int{2: -2, 3: entryAt}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &mender{world: newWorld(t), dir: t.TempDir()}
@@ -222,9 +185,6 @@ func TestSalvage_OfAnEditThatTheMastersHave(t *testing.T) {
 			m.rotten("outbox", tt.bits)
 			if n := m.scrubJournal(); n != len(tt.bits) {
 				t.Errorf("the scrub finds %d things", n)
-			}
-			if tt.raised {
-				m.apply(master.ActivateEntry{Level: 3})
 			}
 			m.must(m.connect())
 			m.must(m.pass(time.Second))

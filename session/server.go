@@ -316,7 +316,7 @@ func (s *Server) reach(ctx context.Context, rev crm.Rev) error {
 func (s *Server) Complete(h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity, received time.Time) syncproto.Frame {
 	st, err := s.Standing(h.Node)
 	if err == nil && s.cfg.Relay != 0 {
-		err = s.relays(st, h, w)
+		err = s.relays(st, w)
 	}
 	if err == nil {
 		err = st.Belongs(id)
@@ -328,12 +328,9 @@ func (s *Server) Complete(h *syncproto.Hello, w *syncproto.Welcome, id auth.Iden
 		return Refusal(err)
 	}
 	leader, self := s.cfg.Leader()
-	lowered(w, min(w.Proto, h.ProtoMax, s.cfg.Protocol))
+	w.Proto = min(w.Proto, h.ProtoMax, s.cfg.Protocol)
 	w.Head, w.Leader, w.Masters = st.Head, self, st.Roster.Hosts(leader, h.Node)
 	w.AgeMillis = s.age()
-	if w.Proto < versionRelays {
-		w.AgeMillis = 0
-	}
 	w.HelloSent, w.Received, w.Sent = h.Sent, received.UnixMilli(), s.cfg.Now().UnixMilli()
 	return w
 }

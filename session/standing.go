@@ -62,14 +62,14 @@ func (c *Rosters) Standing(tx *store.Tx, n crm.NodeID) (s Standing, err error) {
 }
 
 // MetaLevel is the name of the store's blob that holds the level that the log
-// has activated: 8 bytes. Without it that is 1.
+// has activated: 8 bytes. Without it that is syncproto.MinVersion.
 const MetaLevel = "level"
 
 // LevelIn reads MetaLevel.
 func LevelIn(tx *store.Tx) (uint16, error) {
 	b, err := tx.Meta(MetaLevel)
 	if err != nil || len(b) != 8 {
-		return 1, err
+		return syncproto.MinVersion, err
 	}
 	return uint16(min(binary.BigEndian.Uint64(b), math.MaxUint16)), nil
 }
@@ -223,23 +223,6 @@ func (s Standing) Welcome() *syncproto.Welcome {
 		LastSeq: s.State.LastSeq, LastHash: s.State.LastHash, Head: s.Head, Backup: s.Backup.Rev, Trail: s.Trail}
 	for _, f := range s.Lineage.Forks {
 		w.Lineage = append(w.Lineage, syncproto.Fork(f))
-	}
-	return lowered(w, w.Proto)
-}
-
-// versionTimelines is the version from which on a Welcome carries the lineage.
-const versionTimelines = 2
-
-// versionTrail is the version from which on a Welcome says where histories part.
-const versionTrail = 3
-
-// lowered makes w one of a version that is not above its own.
-func lowered(w *syncproto.Welcome, version uint16) *syncproto.Welcome {
-	if w.Proto = version; version < versionTimelines {
-		w.Lineage = nil
-	}
-	if version < versionTrail {
-		w.Trail = nil
 	}
 	return w
 }

@@ -106,7 +106,7 @@ func newStorm(t *testing.T, replicas, accounts int) *storm {
 func (s *storm) addSite(site, territory string) {
 	s.t.Helper()
 	s.office(s.create(crm.EntitySite, crm.SiteName, crm.TextValue(site), crm.SiteTerritories, crm.ChoicesValue(territory), crm.SiteHome, crm.TextValue(territory)),
-		s.create(crm.EntityNode, crm.NodeSite, crm.TextValue(site), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active")))
+		s.create(crm.EntityNode, crm.NodeSite, crm.TextValue(site), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeProtocol, crm.IntegerValue(int64(syncproto.MaxVersion))))
 	s.nodes = append(s.nodes, auth.Identity{Cluster: "c1", Role: auth.RoleReplica, Site: site, Node: uint32(int(branchNode) + 1 + len(s.nodes))})
 }
 
@@ -166,7 +166,6 @@ func (s *storm) come(ctx context.Context, wg *sync.WaitGroup, id auth.Identity, 
 		return nil, fmt.Errorf("answered with %s", f.Kind())
 	}
 	k.welcome = w
-	k.conn.Speak(w.Proto)
 	wg.Go(func() { k.read(ctx) })
 	return k, nil
 }

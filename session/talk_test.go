@@ -230,11 +230,11 @@ func (w *world) hangUp() {
 // recode sends a frame through the codec.
 func recode[F syncproto.Frame](t testing.TB, f F) F {
 	t.Helper()
-	raw, err := syncproto.AppendFrame(nil, syncproto.MaxVersion, f)
+	raw, err := syncproto.AppendFrame(nil, f)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := syncproto.DecodeFrame(raw, syncproto.MaxVersion)
+	out, err := syncproto.DecodeFrame(raw)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func recode[F syncproto.Frame](t testing.TB, f F) F {
 }
 
 func (w *world) note(direction string, f syncproto.Frame) {
-	raw, err := syncproto.AppendFrame(nil, syncproto.MaxVersion, f)
+	raw, err := syncproto.AppendFrame(nil, f)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -91,36 +91,30 @@ func TestThaw_TheKnownDiskKeepsItsNumbers(t *testing.T) {
 }
 
 // Two disks are in session at once. One hears that a number was decided, and it was the
-// other one's edit: its own one stays pending, and arrives after the thaw. Masters below
-// level 3 do not say whose edit it was; then it is pending again after the thaw.
+// other one's edit: its own one stays pending, and arrives after the thaw.
 func TestThaw_NoEditIsTakenForThatOfACopy(t *testing.T) {
-	for level, pending := range map[uint64]int{2: 0, 3: 1} {
-		t.Run(fmt.Sprintf("level %d", level), func(t *testing.T) {
-			w := newCountedAt(t, level)
-			w.must(w.connect())
-			w.must(w.pump())
-			w.add(1)
-			w.addElsewhere(1000)
-			act, err := w.down.Due()
-			if err = w.do(act, err); (crm.CodeOf(err) == syncproto.CodeFrame) != (pending > 0) {
-				t.Errorf("the batch about the other disk's edit: %v", err)
-			}
-			if s := w.branch.Status(); s.Outbox.Entries != pending {
-				t.Errorf("%d edits are pending, want %d", s.Outbox.Entries, pending)
-			}
-			w.hangUp()
-			w.add(1)
-			if err := w.again(); crm.CodeOf(err) != crm.CodeFrozen {
-				t.Fatalf("the fork was not seen: %v", err)
-			}
-			w.apply(master.ActivateEntry{Level: 3})
-			w.thaw()
-			w.must(w.connect())
-			w.must(w.pump())
-			w.equal()
-			w.counts()
-		})
+	w := newCounted(t)
+	w.must(w.connect())
+	w.must(w.pump())
+	w.add(1)
+	w.addElsewhere(1000)
+	act, err := w.down.Due()
+	if err = w.do(act, err); crm.CodeOf(err) != syncproto.CodeFrame {
+		t.Errorf("the batch about the other disk's edit: %v", err)
 	}
+	if s := w.branch.Status(); s.Outbox.Entries != 1 {
+		t.Errorf("%d edits are pending, want 1", s.Outbox.Entries)
+	}
+	w.hangUp()
+	w.add(1)
+	if err := w.again(); crm.CodeOf(err) != crm.CodeFrozen {
+		t.Fatalf("the fork was not seen: %v", err)
+	}
+	w.thaw()
+	w.must(w.connect())
+	w.must(w.pump())
+	w.equal()
+	w.counts()
 }
 
 // addElsewhere has the masters decide an edit of another disk that bears the node's
@@ -205,11 +199,8 @@ type counted struct {
 	sum     int64
 }
 
-func newCounted(t *testing.T) *counted { return newCountedAt(t, uint64(syncproto.MaxVersion)) }
-
-func newCountedAt(t *testing.T, level uint64) *counted {
+func newCounted(t *testing.T) *counted {
 	w := &counted{world: newWorld(t), weight: 1}
-	w.apply(master.ActivateEntry{Level: level})
 	w.must(w.connect())
 	w.must(w.pump())
 	acme := w.account("acme")

@@ -80,7 +80,6 @@ func newTree(t *testing.T, seed byte) *tree {
 	t.Cleanup(func() { _ = w.fsm.Close() })
 	w.serve()
 	w.apply(master.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7400"})
-	w.apply(master.ActivateEntry{Level: uint64(syncproto.MaxVersion)})
 	for _, req := range catalog.Requests("setup") {
 		w.office(req.Ops...)
 	}

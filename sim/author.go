@@ -44,28 +44,22 @@ func (a *author) begin() {
 		a.beAdmitted()
 		return
 	}
-	lineage, named := a.m.speech()
-	m := a.queue[0].request.Mutation(a.m.id, lineage, named)
+	m := a.queue[0].request.Mutation(a.m.id, a.m.lineage())
 	m.Incarnation, m.Seq, m.Prev, m.HLC = a.incarnation, a.next, a.chain, crm.NewHLC(a.m.now().UnixMilli())
 	a.raw = crm.AppendMutation(nil, m)
 	a.submit()
 }
 
-// speech returns what head office's edits are written in, as package master does.
-func (m *masterNode) speech() (l crm.Lineage, named bool) {
-	err := m.fsm.DB().View(func(tx *store.Tx) error {
-		level, err := session.LevelIn(tx)
-		if err != nil {
-			return err
-		}
-		named = level >= levelTimelines
+// lineage returns that of the master's records.
+func (m *masterNode) lineage() (l crm.Lineage) {
+	err := m.fsm.DB().View(func(tx *store.Tx) (err error) {
 		l, err = tx.Lineage()
 		return err
 	})
 	if err != nil {
 		m.w.fail("%s: %w", m.name, err)
 	}
-	return l, named
+	return l
 }
 
 func (a *author) beAdmitted() {

@@ -27,15 +27,14 @@ const (
 // here.
 type branchNode struct {
 	*node
-	diskID   DiskID
-	protocol uint16 // the newest version that its program speaks; 0: syncproto.MaxVersion
-	rep      *replica.Replica
-	relay    bool    // it serves others
-	serving  *server // nil: it never did
-	rosters  session.Rosters
-	talk     *replica.Talk // nil between sessions
-	end      *end
-	with     string // the node that it is in session with
+	diskID  DiskID
+	rep     *replica.Replica
+	relay   bool    // it serves others
+	serving *server // nil: it never did
+	rosters session.Rosters
+	talk    *replica.Talk // nil between sessions
+	end     *end
+	with    string // the node that it is in session with
 
 	hosts       []string // to be tried in this round
 	bound       time.Duration
@@ -67,7 +66,7 @@ func (b *branchNode) start() (err error) {
 	b.talk, b.end, b.looks, b.bound, b.wakeAt, b.tidyAt = nil, nil, nil, backoffMin, 0, 0
 	b.overwritten, b.givenUp, b.scrubbed, b.staged = 0, 0, [2][]byte{}, 0
 	b.rep, err = replica.Open(replica.Config{Dir: b.dir, ID: replica.ID{Cluster: cluster, Site: b.site, Node: b.id},
-		Protocol: b.protocol, Relay: b.relaying(), Dial: noDial, Masters: func() []string { return nil }, Now: b.now, Rand: byteSource{b.w.dice.For("rand " + b.name)},
+		Relay: b.relaying(), Dial: noDial, Masters: func() []string { return nil }, Now: b.now, Rand: byteSource{b.w.dice.For("rand " + b.name)},
 		Logger: b.w.logger(b.name), Store: b.options(), BackoffMin: backoffMin, BackoffMax: backoffMax, CompactEvery: 20 * time.Second, PartItems: b.w.parts.items})
 	if err != nil {
 		return fmt.Errorf("start %s: %w", b.name, err)
@@ -223,9 +222,6 @@ func (b *branchNode) greeted(to string, h *syncproto.Hello, f syncproto.Frame, a
 		}
 		if b.w.branchOf(b.w.node(to)) != nil {
 			b.w.count("other sessions with a relay")
-		}
-		if talk.Version() != b.end.spoken {
-			b.w.fail("%s speaks version %d after a Welcome of version %d", b.name, talk.Version(), b.end.spoken)
 		}
 		b.attempt++
 		b.pump()

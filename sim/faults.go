@@ -108,7 +108,7 @@ func (w *world) replay(words []string) error {
 			if s == nil || len(s.pushes) == 0 {
 				continue
 			}
-			f, err := syncproto.DecodeFrame(slices.Clone(s.pushes[n%len(s.pushes)]), s.end.spoken)
+			f, err := syncproto.DecodeFrame(slices.Clone(s.pushes[n%len(s.pushes)]))
 			if err != nil {
 				return err
 			}
@@ -259,7 +259,7 @@ func (b *branchNode) clone() error {
 			copies++
 		}
 	}
-	c := &branchNode{node: w.newNode(fmt.Sprintf("%s-%d", b.name, copies), b.id, b.site, b.role), diskID: DiskID{Node: b.id, Copy: copies}, protocol: b.protocol, relay: b.relay, seqs: maps.Clone(b.seqs)}
+	c := &branchNode{node: w.newNode(fmt.Sprintf("%s-%d", b.name, copies), b.id, b.site, b.role), diskID: DiskID{Node: b.id, Copy: copies}, relay: b.relay, seqs: maps.Clone(b.seqs)}
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return err
 	}

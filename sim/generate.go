@@ -44,7 +44,7 @@ func Generate(seed uint64, size Size) *Script {
 		g.made("opportunity/o"+n, "account/a"+n)
 	}
 	g.restored = oneIn(g.dice.For("restored"), size.Restores)
-	g.versions()
+	g.add(0, "activate %d", int(syncproto.MaxVersion))
 	g.relays()
 	g.edits()
 	g.merges()
@@ -67,7 +67,7 @@ type generator struct {
 	fields  int
 	relay   string // the branch that serves others; "": none does
 
-	restored bool // the masters are restored: no branch runs an old program, which could not say what it has purged
+	restored bool // the masters are restored
 }
 
 func (g *generator) made(name, home string) {
@@ -136,35 +136,11 @@ func destination(words []string) string {
 	return ""
 }
 
-// versions puts down which version is spoken: mostly the newest from the start;
-// else an older one, for good or until it is raised, by all or by one branch.
-func (g *generator) versions() {
-	r := g.dice.For("versions")
-	newest := int(syncproto.MaxVersion)
-	level, to := newest, newest
-	if r.IntN(2) == 0 {
-		level = 1 + r.IntN(newest)
-		to = level + r.IntN(newest-level+1)
-	}
-	g.add(0, "activate %d", level)
-	for level < to {
-		level++
-		g.add(upTo(r, g.size.Length), "activate %d", level)
-	}
-	if r.IntN(4) == 0 && !g.restored {
-		a, old := g.replica(r), 1+r.IntN(newest-1)
-		g.add(0, "release %s %d", a, old)
-		if r.IntN(3) > 0 {
-			g.add(upTo(r, g.size.Length), "release %s %d", a, newest)
-		}
-	}
-}
-
 // oneIn reports whether this is the one of n; of 0 none is.
 func oneIn(r *rand.Rand, n int) bool { return n > 0 && r.IntN(n) == 0 }
 
 // relays puts down, in some Scripts, that a branch becomes a relay: it is granted
-// what two others hold, and the masters come to speak the version of relays.
+// what two others hold.
 func (g *generator) relays() {
 	r := g.dice.For("relays")
 	if g.size.Replicas < 3 || !oneIn(r, g.size.Relays) {
@@ -177,7 +153,7 @@ func (g *generator) relays() {
 		g.add(time.Second+upTo(r, 2*time.Second), "edit %s %d grant %s %s", headOffice, g.edit, g.relay, t)
 		g.decided([]string{"grant", g.relay, t})
 	}
-	g.add(upTo(r, g.size.Length/4), "activate %d", int(syncproto.MaxVersion))
+	upTo(r, g.size.Length/4) // an unused draw: without it every known seed would make another Script
 	g.add(4*time.Second+upTo(r, g.size.Length/8), "relay %s", g.relay)
 }
 

@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-
-	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // faults puts down what breaks. Each fault ends by itself some time later, or is
@@ -35,11 +33,6 @@ func (g *generator) rot(r *rand.Rand) {
 		at += upTo(r, 5*time.Second)
 	}
 	g.add(at+upTo(r, 20*time.Second), "heal %s", a)
-	// Masters and branches of version 1 do not take the number of an edit without it.
-	g.add(at+upTo(r, 40*time.Second), "activate %d", int(syncproto.MaxVersion))
-	if g.has("release", a) {
-		g.add(at+upTo(r, 40*time.Second), "release %s %d", a, int(syncproto.MaxVersion))
-	}
 }
 
 // has reports whether a step was put down that begins with these words.

@@ -135,7 +135,6 @@ type Stock struct {
 	Timeline uint64
 	Lineage  crm.Lineage
 	Rev      crm.Rev
-	Spoken   uint16          // the version of the protocol that the replica's masters speak, as far as its journal knows
 	Base     []*crm.Record   // live, by entity and id
 	Dead     []*crm.Record   // tombstones
 	Pending  []*crm.Mutation // by Seq

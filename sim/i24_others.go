@@ -10,9 +10,7 @@ import (
 
 // othersKept is I24: whatever a decision writes, the fields that its Mutation does
 // not name keep their values, stamps and elements, those included that the schema
-// of its author does not know. What follows from others, and did before, may change. That masters decide alike at every level, and that
-// branches of every version hold the same, is what I05 and I10 find: Scripts let
-// versions of the protocol run side by side and raise the level meanwhile. A merge
+// of its author does not know. What follows from others, and did before, may change. A merge
 // changes what the two records have to do with, and an edit of a merged record the
 // one that stands for it.
 func othersKept(h *History) error {

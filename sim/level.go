@@ -11,8 +11,8 @@ import (
 // levelPace is the time between two tries of the leader to activate a level.
 const levelPace = 5 * time.Second
 
-// activate has the masters turn on a level of the decision logic, which is also
-// the version that they speak with branches. A founded cluster is at level 1.
+// activate has the masters turn on a version of the protocol, as they do when a
+// cluster is founded.
 func (w *world) activate(words []string) error {
 	n, err := version(words[0])
 	if err != nil {
@@ -42,26 +42,4 @@ func (w *world) tendLevel() {
 	}
 	w.tending = true
 	w.agenda.After(levelPace, func() { w.tending = false; w.tendLevel() })
-}
-
-// release has a branch run a program that speaks up to a version, from now on.
-func (w *world) release(words []string) error {
-	v, err := version(words[1])
-	if err != nil {
-		return err
-	}
-	n, err := w.named(words[0])
-	if err != nil {
-		return err
-	}
-	b := w.branchOf(n)
-	if b == nil {
-		return notReplica(n)
-	}
-	b.protocol = v
-	if b.up {
-		w.crash(n, "an administrator, who installs another release", true)
-		w.start(n)
-	}
-	return nil
 }

@@ -23,13 +23,6 @@ type model struct {
 	edits map[crm.ChainHash]EditID // by the hash that they left in their node's chain, in any timeline
 }
 
-const (
-	// levelTimelines is the level from which on Mutations may name their timeline.
-	levelTimelines = 2
-	// levelThaw is the level from which on a node's numbers may leave some out.
-	levelThaw = 3
-)
-
 // A modelNode is what is known of a node.
 type modelNode struct {
 	incarnation crm.Incarnation
@@ -71,7 +64,7 @@ type Ruling struct {
 }
 
 func newModel(t *Timeline, records iter.Seq[*crm.Record]) *model {
-	return &model{Timeline: t, shelf: shelve(records), nodes: map[crm.NodeID]*modelNode{}, level: 1, edits: map[crm.ChainHash]EditID{}}
+	return &model{Timeline: t, shelf: shelve(records), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}}
 }
 
 // restored has m go on in another timeline, which begins where m stands, at the
@@ -118,7 +111,7 @@ func (m *model) push(at time.Duration, index uint64, node crm.NodeID, inc crm.In
 			return out, crm.CodeForbidden
 		}
 		mut, err := readPushed(raw)
-		if err != nil || mut.Node != node || mut.Seq == 0 || (mut.Timeline != 0 || mut.withheld != nil) && m.level < levelTimelines {
+		if err != nil || mut.Node != node || mut.Seq == 0 {
 			return out, crm.CodeInvalid
 		}
 		r := Ruling{Outcome: crm.Outcome{Node: node, Seq: mut.Seq}}
@@ -129,7 +122,7 @@ func (m *model) push(at time.Duration, index uint64, node crm.NodeID, inc crm.In
 			r.Fork, n.frozen = true, true
 		case seen:
 			r.Duplicate, r.Outcome = true, n.outcome(node, mut.Seq)
-		case mut.Seq > n.last+1 && (mut.Prev != n.hash || m.level < levelThaw):
+		case mut.Seq > n.last+1 && mut.Prev != n.hash:
 			r.Gap = n.last + 1
 		default:
 			r.Outcome = m.next(at, index, n, who, mut, received, offset)
@@ -180,7 +173,7 @@ func (p pushed) decide(v crm.View, env crm.Env) (crm.Decision, error) {
 
 // next decides the Mutation that follows.
 func (m *model) next(at time.Duration, index uint64, n *modelNode, who *member, mut pushed, received, offset int64) crm.Outcome {
-	env := crm.Env{Rev: m.Head() + 1, HLC: effective(mut.HLC, offset, received, n.hlc), Site: who.site, Home: who.home, Admin: who.role == roleMaster, Lineage: m.Lineage, Level: uint16(m.level), Business: rule.At(uint16(m.level)), Matcher: match.At(uint16(m.level))}
+	env := crm.Env{Rev: m.Head() + 1, HLC: effective(mut.HLC, offset, received, n.hlc), Site: who.site, Home: who.home, Admin: who.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: match.Matcher{}}
 	if !env.Admin {
 		env.Writable = who.holds
 	}

@@ -161,7 +161,7 @@ func (n *network) Dial(from, to string, done func(*end, error)) {
 		n.count++
 		s := &stream{network: n, number: n.count}
 		for i, node := range []string{from, to} {
-			s.ends[i] = &end{stream: s, side: i, node: node, open: true, spoken: syncproto.MinVersion}
+			s.ends[i] = &end{stream: s, side: i, node: node, open: true}
 		}
 		n.open = append(n.open, s)
 		take(from, s.ends[1])
@@ -182,7 +182,6 @@ type end struct {
 	side   int
 	node   string
 	open   bool
-	spoken uint16 // the version of the frames from here on, in both directions
 
 	Hear  func(syncproto.Frame) // a frame has come
 	Ended func(error)           // the stream has ended; nothing comes after
@@ -203,7 +202,7 @@ func (e *end) peer() *end { return e.stream.ends[1-e.side] }
 // encoded here and decoded at the peer. It fails if a frame cannot be encoded.
 func (e *end) Send(frames ...syncproto.Frame) error {
 	for _, f := range frames {
-		b, err := syncproto.AppendFrame(nil, e.spoken, f)
+		b, err := syncproto.AppendFrame(nil, f)
 		if err != nil {
 			return fmt.Errorf("send to %s: %w", e.peer().node, err)
 		}
@@ -211,16 +210,8 @@ func (e *end) Send(frames ...syncproto.Frame) error {
 			e.stream.network.sent++
 			e.ship(b)
 		}
-		e.agree(f)
 	}
 	return nil
-}
-
-// agree takes up the version that a Welcome says, as both sides do behind it.
-func (e *end) agree(f syncproto.Frame) {
-	if w, ok := f.(*syncproto.Welcome); ok {
-		e.spoken = w.Proto
-	}
 }
 
 // Close ends the stream: the peer learns it after all that was sent before.
@@ -296,11 +287,10 @@ func (e *end) hand(frame []byte) {
 		to.tell("the peer has closed the connection")
 		return
 	}
-	f, err := syncproto.DecodeFrame(frame, to.spoken)
+	f, err := syncproto.DecodeFrame(frame)
 	if err != nil {
-		panic(fmt.Sprintf("sim: a frame from %s to %s does not decode in version %d: %v", e.node, to.node, to.spoken, err))
+		panic(fmt.Sprintf("sim: a frame from %s to %s does not decode: %v", e.node, to.node, err))
 	}
-	to.agree(f)
 	n.trace.Note(n.agenda.now, to.node, "hears %s of %s on %d: %s", f.Kind(), e.node, e.stream.number, describe(f))
 	if to.Hear != nil {
 		to.Hear(f)

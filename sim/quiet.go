@@ -114,14 +114,8 @@ func (w *world) standing(d DiskID) crm.Code {
 	return ""
 }
 
-// thaw has the masters take the node's edits again. Masters that cannot yet are given
-// a newer release first, as the refusal of master.Thaw says.
+// thaw has the masters take the node's edits again.
 func (w *world) thaw(b *branchNode) {
-	if w.model.level < levelThaw {
-		w.level = max(w.level, levelThaw)
-		w.tendLevel()
-		return
-	}
 	m := w.ledger.leader
 	if m == nil {
 		return

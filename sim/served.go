@@ -57,7 +57,7 @@ func (s *served) remember(f syncproto.Frame) {
 	if f.Kind() != syncproto.KindPush {
 		return
 	}
-	b, err := syncproto.AppendFrame(nil, s.end.spoken, f)
+	b, err := syncproto.AppendFrame(nil, f)
 	if err != nil {
 		s.at.w.fail("%s: %w", s.at.name, err)
 	}

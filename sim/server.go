@@ -122,7 +122,7 @@ func (s *server) answered(id uint64, r reply) {
 // post carries a frame to another node, through the codec; what meets a cut is
 // lost. then runs there.
 func (s *server) post(to *server, f syncproto.Frame, then func(syncproto.Frame)) {
-	b, err := syncproto.AppendFrame(nil, linkVersion, f)
+	b, err := syncproto.AppendFrame(nil, f)
 	if err != nil {
 		s.w.fail("%s cannot send: %v", s.name, err)
 		return
@@ -136,7 +136,7 @@ func (s *server) post(to *server, f syncproto.Frame, then func(syncproto.Frame))
 		if !s.w.net.Crosses(s.name, to.name) {
 			return
 		}
-		f, err := syncproto.DecodeFrame(b, linkVersion)
+		f, err := syncproto.DecodeFrame(b)
 		if err != nil {
 			panic(fmt.Sprintf("sim: a frame from %s to %s does not decode: %v", s.name, to.name, err))
 		}
@@ -144,6 +144,3 @@ func (s *server) post(to *server, f syncproto.Frame, then func(syncproto.Frame))
 		to.resume(life, func() { then(f) })
 	})
 }
-
-// linkVersion is what nodes speak with the node above: the newest that both know.
-const linkVersion = syncproto.MaxVersion

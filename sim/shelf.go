@@ -10,7 +10,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // A shelf is a crm.View over records in memory: what a decision looks at, without
@@ -283,11 +282,11 @@ func territoryByCode(code string, live func(crm.EntityID) []*crm.Record) (crm.Te
 // fold decides pending Mutations of a site one after the other, as a branch
 // does whose base has the lineage and whose masters speak a version, and returns the
 // records that they would leave.
-func (s *shelf) fold(site string, lineage crm.Lineage, spoken uint16, pending []*crm.Mutation) (map[store.RecordKey]*crm.Record, error) {
+func (s *shelf) fold(site string, lineage crm.Lineage, pending []*crm.Mutation) (map[store.RecordKey]*crm.Record, error) {
 	over, g := s.clone(), rightOf(site, s.live)
 	out := map[store.RecordKey]*crm.Record{}
 	for _, m := range pending {
-		dec, err := crm.Decide(over, m, crm.Env{Rev: crm.Pending, HLC: m.HLC, Site: site, Home: g.home, Writable: g.holds, Lineage: lineage, Level: syncproto.MaxVersion, Business: rule.At(spoken)})
+		dec, err := crm.Decide(over, m, crm.Env{Rev: crm.Pending, HLC: m.HLC, Site: site, Home: g.home, Writable: g.holds, Lineage: lineage, Business: rule.Business{}})
 		if err != nil {
 			return nil, err
 		}

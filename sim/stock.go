@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"os"
@@ -63,13 +62,6 @@ func (b *branchNode) take(last, check bool) error {
 			}
 			if s.Lineage, err = tx.Lineage(); err != nil {
 				return err
-			}
-			spoken, err := j.Meta("spoken")
-			if err != nil {
-				return err
-			}
-			if len(spoken) == 8 {
-				s.Spoken = uint16(binary.BigEndian.Uint64(spoken))
 			}
 			return s.pending(j)
 		})

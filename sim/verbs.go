@@ -62,7 +62,6 @@ func init() {
 		"log":      {"lost|ambiguous|twice|late", 1, true, (*world).fated},
 		"lag":      {"MASTER MILLIS", 2, true, (*world).lag},
 		"activate": {"LEVEL", 1, false, (*world).activate},
-		"release":  {"REPLICA VERSION", 2, false, (*world).release},
 		"relay":    {"REPLICA", 1, false, (*world).relays},
 		"trim":     {"", 0, false, (*world).trim},
 		"backup":   {"MASTER", 1, false, (*world).backup},

@@ -184,10 +184,5 @@ func (c *baseCheck) allRows() error {
 
 // beside checks what stands beside the records.
 func (c *baseCheck) beside() error {
-	if c.tx.history() != nil {
-		if err := c.values(bucketHistory); err != nil {
-			return err
-		}
-	}
-	return c.values(bucketState, bucketMeta, bucketStage, bucketRefused, bucketNode, bucketOutcome)
+	return c.values(bucketHistory, bucketState, bucketMeta, bucketStage, bucketRefused, bucketNode, bucketOutcome)
 }

@@ -15,8 +15,8 @@ type DB struct {
 }
 
 // Open opens the base file at path and creates it if there is none. Errors are
-// of code locked (another process has it), format (not a base file, or of a
-// newer version), corrupt (damaged or cut off), disk_full, forbidden or
+// of code locked (another process has it), format (not a base file, or of
+// another format version), corrupt (damaged or cut off), disk_full, forbidden or
 // not_found (no such directory), and name the file and the remedy. Rows that
 // another version of the program wrote are rebuilt, unless the file is opened
 // for reading only: lists and searches may then miss records.

@@ -153,9 +153,6 @@ func (f *file) create() error {
 
 func (f *file) initialise(tx *bolt.Tx) error {
 	for _, b := range layout[f.kind] {
-		if b == bucketHistory {
-			continue
-		}
 		if _, err := tx.CreateBucket(b.top()); err != nil {
 			return err
 		}
@@ -230,11 +227,14 @@ func (f *file) checkFormat(tx *bolt.Tx) error {
 	if len(v) != 4 {
 		return f.corrupt("format", errors.New("no version"))
 	}
-	if n := binary.BigEndian.Uint32(v); n != formatVersion {
+	switch n := binary.BigEndian.Uint32(v); {
+	case n < formatVersion:
+		return refuse("its format is version %d and this program reads only %d; export the data with the build that wrote the file, and import it into a new cluster", n, formatVersion)
+	case n > formatVersion:
 		return refuse("its format is version %d and this program knows %d; upgrade tradepost", n, formatVersion)
 	}
 	for _, want := range layout[f.kind] {
-		if want != bucketHistory && tx.Bucket(want.top()) == nil { // files of earlier releases have none
+		if tx.Bucket(want.top()) == nil {
 			return f.corrupt("format", fmt.Errorf("bucket %s is missing", want.top()))
 		}
 	}

@@ -59,6 +59,25 @@ func boltEdit(t *testing.T, path string, fn func(*bolt.Tx) error) {
 	}
 }
 
+func olderFormat(tx *bolt.Tx) error {
+	return tx.Bucket(bucketFormat.top()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion-1))
+}
+
+func TestOpenJournalRefusesAnOlderFormat(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "journal.db")
+	j, err := OpenJournal(path, Options{NoSync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := j.Close(); err != nil {
+		t.Fatal(err)
+	}
+	boltEdit(t, path, olderFormat)
+	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this program reads only 2") {
+		t.Errorf("OpenJournal: %v", err)
+	}
+}
+
 // TestOpenRefuses opens every kind of file that is not a good one.
 func TestOpenRefuses(t *testing.T) {
 	cut := func(n int64) func(*testing.T, string) {
@@ -94,6 +113,7 @@ func TestOpenRefuses(t *testing.T) {
 				return tx.Bucket(bucketFormat.top()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion+1))
 			})
 		}, crm.CodeFormat, "upgrade tradepost"},
+		{"older", func(t *testing.T, path string) { boltEdit(t, path, olderFormat) }, crm.CodeFormat, "its format is version 1 and this program reads only 2"},
 		{"no version", func(t *testing.T, path string) {
 			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.Bucket(bucketFormat.top()).Delete([]byte("format")) })
 		}, crm.CodeCorrupt, "no version"},

@@ -19,7 +19,7 @@ func historyKey(rev crm.Rev, k RecordKey) []byte {
 	return appendRecordKey(binary.BigEndian.AppendUint64(make([]byte, 0, historyKeySize), uint64(rev)), k)
 }
 
-// history returns the bucket, nil if nothing was replaced in this file yet.
+// history returns the bucket.
 func (tx *Tx) history() *table {
 	if tx.past == nil {
 		tx.past = tx.open(tx.bolt.Bucket(bucketHistory.top()))
@@ -39,12 +39,6 @@ func (tx *Tx) remember(k RecordKey, old, r *crm.Record) error {
 		return tx.forget(k, old.Stamp.Rev)
 	}
 	b := tx.history()
-	if b == nil {
-		if _, err := tx.bolt.CreateBucket(bucketHistory.top()); err != nil {
-			return tx.f.failure("write history", err)
-		}
-		b = tx.history()
-	}
 	b.FillPercent = fullPages
 	key := historyKey(r.Stamp.Rev, k)
 	v := closeSeal(key, crm.AppendRecord(make([]byte, sealSize, 128), old.ReplacedBy(r)))
@@ -55,9 +49,6 @@ func (tx *Tx) remember(k RecordKey, old, r *crm.Record) error {
 // forget drops what is known of the record's past up to rev.
 func (tx *Tx) forget(k RecordKey, rev crm.Rev) error {
 	b := tx.history()
-	if b == nil {
-		return nil
-	}
 	for {
 		key := historyKey(rev, k)
 		v := b.Get(key)
@@ -136,9 +127,6 @@ func (tx *Tx) trimHistory() error {
 // dropHistory drops rows from the oldest on, until pick wants no more.
 func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 	b := tx.history()
-	if b == nil {
-		return nil
-	}
 	var keys [][]byte
 	c := b.Cursor()
 	for key, v := c.First(); key != nil; key, v = c.Next() {
@@ -175,7 +163,7 @@ func (tx *Tx) decodePast(key, v []byte) (*crm.Record, error) {
 func (tx *Tx) Past(r *crm.Record) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		b, k := tx.history(), RecordKey{r.Entity, r.ID}
-		for rev := r.Stamp.Rev; b != nil; {
+		for rev := r.Stamp.Rev; ; {
 			key := historyKey(rev, k)
 			v := b.Get(key)
 			if v == nil {
@@ -200,11 +188,9 @@ func (tx *Tx) Past(r *crm.Record) iter.Seq2[*crm.Record, error] {
 // ChangedAt returns the records of which something was replaced at rev.
 func (tx *Tx) ChangedAt(rev crm.Rev) []RecordKey {
 	var out []RecordKey
-	if b := tx.history(); b != nil {
-		prefix := binary.BigEndian.AppendUint64(nil, uint64(rev))
-		for c := newRowCursor(source{bucket: b}, prefixRange(prefix), false); len(c.key) == historyKeySize; c.next() {
-			out = append(out, recordKeyAt(c.key))
-		}
+	prefix := binary.BigEndian.AppendUint64(nil, uint64(rev))
+	for c := newRowCursor(source{bucket: tx.history()}, prefixRange(prefix), false); len(c.key) == historyKeySize; c.next() {
+		out = append(out, recordKeyAt(c.key))
 	}
 	return out
 }

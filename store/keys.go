@@ -8,8 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// formatVersion numbers the layout below, of both files. History: 1, the first.
-const formatVersion = 1
+// formatVersion numbers the layout below, of both files. A file of any other version is refused.
+const formatVersion = 2
 
 // kind names what a file is.
 type kind string
@@ -49,7 +49,7 @@ var (
 	bucketNode    = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
 	bucketOutcome = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
 	bucketStage   = bucket{"stage", "any", "crc:4 item"}
-	bucketHistory = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced; the bucket is made with its first key"}
+	bucketHistory = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
 
 	bucketSelf    = bucket{"state", `"highest" "layout" | "depth" | "identity"`, "crc:4 number:8 | crc:4 entries:8 bytes:8 | crc:4 node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8 cluster_size:2 cluster site"}
 	bucketOutbox  = bucket{"outbox", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 mutation"}

@@ -35,7 +35,6 @@ type Batch struct {
 	Items    []Item
 	Digests  []TerritoryDigest // at To; of a final Batch
 
-	// From version 3.
 	Repair  uint32         // Number of the last Repair of the session that the feed went back for; 0: none
 	Sums    []BucketSums   // at To, of the territories that the Repair wants them of; of a final Batch
 	Buckets []WholeBuckets // that the Repair wants: their records come whole, drop what is not among them; of a territory in Whole: drop all that is staged
@@ -186,7 +185,6 @@ type Item struct {
 	Body    []byte  // crm.AppendRecord's bytes; empty of ItemLeft
 	Rev     crm.Rev // of ItemLeft, else 0
 
-	// From version 3.
 	Territory crm.TerritoryID // of ItemLeft: the one it left; 0: not told
 }
 
@@ -207,32 +205,30 @@ func (f *Batch) fields(c *codec) {
 		number(c, "territory", &d.Territory)
 		c.fixed("sum", d.Sum[:])
 	})
-	if c.since(3, f.Repair > 0 || len(f.Sums)+len(f.Buckets)+len(f.Nodes) > 0 || f.Trimmed > 0, "repair") {
-		f.later(c)
-	}
+	f.repairFields(c)
 	if f.From > f.To || f.Upto > f.To {
 		c.fail("to", "%d is below from %d or upto %d", f.To, f.From, f.Upto)
 	}
 }
 
-// later walks the fields of version 3.
-func (f *Batch) later(c *codec) {
-	number(c, "repair (3)", &f.Repair)
-	each(c, "sums (3)", &f.Sums, maxList, 1+256*BucketSum, func(s *BucketSums) {
+// repairFields walks the fields that answer a Repair, and those that a relay needs.
+func (f *Batch) repairFields(c *codec) {
+	number(c, "repair", &f.Repair)
+	each(c, "sums", &f.Sums, maxList, 1+256*BucketSum, func(s *BucketSums) {
 		number(c, "territory", &s.Territory)
 		c.fixed("sums", s.Sums[:])
 	})
-	each(c, "buckets (3)", &f.Buckets, maxList, 1+32, func(w *WholeBuckets) {
+	each(c, "buckets", &f.Buckets, maxList, 1+32, func(w *WholeBuckets) {
 		number(c, "territory", &w.Territory)
 		c.fixed("set", w.Set[:])
 	})
-	each(c, "nodes (3)", &f.Nodes, maxList, 3+16, func(n *NodeState) {
+	each(c, "nodes", &f.Nodes, maxList, 3+16, func(n *NodeState) {
 		number(c, "node", &n.Node)
 		number(c, "incarnation", &n.Incarnation)
 		number(c, "last_seq", &n.LastSeq)
 		c.fixed("last_hash", n.LastHash[:])
 	})
-	c.rev("trimmed (3)", &f.Trimmed)
+	c.rev("trimmed", &f.Trimmed)
 }
 
 // The least that an element takes, in bytes.
@@ -249,9 +245,7 @@ func (it *Item) fields(c *codec) {
 	left := it.Kind == ItemLeft
 	if left || c.mode == describing {
 		c.rev("rev (left)", &it.Rev)
-		if c.since(3, it.Territory != 0, "territory") {
-			number(c, "territory (left) (3)", &it.Territory)
-		}
+		number(c, "territory (left)", &it.Territory)
 	}
 	if !left {
 		c.bytes("body (record, deleted)", &it.Body, 1, MaxBody)

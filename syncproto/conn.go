@@ -38,7 +38,6 @@ type Conn struct {
 	out     sink
 	highest uint16        // the newest version to offer
 	version atomic.Uint32 // agreed on by the preambles
-	spoken  atomic.Uint32 // of frames
 	closed  atomic.Bool
 
 	sendMu  sync.Mutex // protects what follows; may be held while writing
@@ -55,7 +54,6 @@ type Conn struct {
 // NewConn returns a Conn over rw. It does no I/O yet.
 func NewConn(rw io.ReadWriter) *Conn {
 	c := &Conn{rw: rw, highest: MaxVersion}
-	c.spoken.Store(uint32(MinVersion))
 	c.in.r = bufio.NewReaderSize(rw, 8<<10)
 	c.out.w = rw
 	c.w = bufio.NewWriterSize(&c.out, 16<<10)
@@ -96,19 +94,11 @@ func (c *Conn) BytesIn() int64 { return c.in.n.Load() }
 // BytesOut returns the bytes written, as BytesIn counts them.
 func (c *Conn) BytesOut() int64 { return c.out.n.Load() }
 
-// Limit offers no newer version than highest. Call it before Send and Receive.
+// Limit sets the newest version to offer, by default MaxVersion. Call it before Send and Receive.
 func (c *Conn) Limit(highest uint16) { c.highest = highest }
 
 // Version returns the version agreed with the peer, 0 before the first Receive.
 func (c *Conn) Version() uint16 { return uint16(c.version.Load()) }
-
-// Speak sets the version of the frames from here on; before it, that is
-// MinVersion. Both sides call it after the Welcome: the one that sent it before
-// it sends more, the one that received it before it receives more.
-func (c *Conn) Speak(version uint16) { c.spoken.Store(uint32(version)) }
-
-// Spoken returns the version of frames now.
-func (c *Conn) Spoken() uint16 { return uint16(c.spoken.Load()) }
 
 // Send writes the frames, in order and as one compressed group, and flushes. If
 // a frame is out of bounds it writes nothing and returns an error with
@@ -143,7 +133,7 @@ func (c *Conn) encode(frames []Frame) ([]byte, error) {
 		const room = binary.MaxVarintLen32
 		start := len(group)
 		group = append(group, make([]byte, room)...)
-		framed, err := AppendFrame(group, c.Spoken(), f)
+		framed, err := AppendFrame(group, f)
 		if err != nil {
 			return nil, err
 		}
@@ -213,7 +203,7 @@ func (c *Conn) read() (Frame, error) {
 	if err != nil {
 		return nil, c.readError("frame", err, false)
 	}
-	return DecodeFrame(b, c.Spoken())
+	return DecodeFrame(b)
 }
 
 // readError says why reading ended: the transport, else the bytes it brought.

@@ -58,15 +58,15 @@ func compressed(tb testing.TB, plain []byte, options ...zstd.EOption) []byte {
 func TestConn_CarriesEveryFrame(t *testing.T) {
 	var transport bytes.Buffer
 	c := NewConn(&transport)
-	mustSend(t, c, samples(MinVersion)...)
-	for i, f := range samples(MinVersion) {
+	mustSend(t, c, samples()...)
+	for i, f := range samples() {
 		mustSend(t, c, f)
 		if i%3 == 0 {
 			mustSend(t, c)
 		}
 	}
 	for range 2 {
-		for _, want := range samples(MinVersion) {
+		for _, want := range samples() {
 			got, err := c.Receive()
 			if err != nil || !reflect.DeepEqual(got, want) {
 				t.Fatalf("got %v, %v, want %s", got, err, want.Kind())
@@ -81,30 +81,19 @@ func TestConn_CarriesEveryFrame(t *testing.T) {
 	}
 }
 
-// Every frame is readable as soon as Send returns, without a byte of the next.
-// Hello and Welcome are understood before a version is agreed on, the rest as
-// both then speak.
-func TestConn_Versions(t *testing.T) {
-	for version := MinVersion; version <= MaxVersion; version++ {
+// The preambles agree on the newest version that both sides offer.
+func TestConn_AgreesOnAVersion(t *testing.T) {
+	const next = MaxVersion + 1
+	for _, c := range []struct{ ours, theirs, want uint16 }{{next, MaxVersion, MaxVersion}, {MaxVersion, next, MaxVersion}, {next, next, next}} {
 		var ours, theirs bytes.Buffer
 		a, b := NewConn(&duplex{&theirs, &ours}), NewConn(&duplex{&ours, &theirs})
-		b.Limit(version)
-		mustSend(t, a, &Hello{NextSeq: 1, ProtoMin: MinVersion, ProtoMax: MaxVersion})
-		if _, err := b.Receive(); err != nil {
-			t.Fatal(err)
-		}
-		frames := samples(version)
-		mustSend(t, b, frames[2])
-		b.Speak(version)
-		mustSend(t, b, frames...)
-		w, err := a.Receive()
-		if err != nil || a.Version() != version || w.(*Welcome).Proto != version {
-			t.Fatalf("version %d: %v, agreed on %d, %v", version, w, a.Version(), err)
-		}
-		a.Speak(version)
-		for _, want := range frames {
-			if got, err := a.Receive(); err != nil || !reflect.DeepEqual(got, want) {
-				t.Fatalf("version %d: %v, %v", version, got, err)
+		a.Limit(c.ours)
+		b.Limit(c.theirs)
+		mustSend(t, a, &Hello{NextSeq: 1})
+		mustSend(t, b, &Welcome{})
+		for _, side := range []*Conn{a, b} {
+			if _, err := side.Receive(); err != nil || side.Version() != c.want {
+				t.Errorf("%+v: agreed on %d, %v", c, side.Version(), err)
 			}
 		}
 	}
@@ -291,8 +280,9 @@ func TestConn_RefusesForeignPeers(t *testing.T) {
 	}{
 		{"HTTP", `the peer is no Tradepost node: it begins with "GET / HT"`, CodeFrame, []byte("GET / HTTP/1.1\r\n")},
 		{"short", `it begins with "SSH"`, CodeFrame, []byte("SSH")},
-		{"newer", "the peer speaks 5 to 6, this node 1 to 4: upgrade this node", CodeVersion, []byte("TPS1\x00\x05\x00\x06")},
-		{"older", "the peer speaks 0 to 0", CodeVersion, []byte("TPS1\x00\x00\x00\x00")},
+		{"newer", "the peer speaks 5 to 6, this node 4 to 4: upgrade this node", CodeVersion, []byte("TPS1\x00\x05\x00\x06")},
+		{"older", "the peer speaks 1 to 3, this node 4 to 4: upgrade the peer", CodeVersion, []byte("TPS1\x00\x01\x00\x03")},
+		{"no range", "the peer speaks 0 to 0", CodeVersion, []byte("TPS1\x00\x00\x00\x00")},
 		{"not compressed", "the stream is damaged", CodeFrame, append(preamble(MaxVersion), "plain text here"...)},
 	}
 	for _, tt := range tests {
@@ -318,7 +308,7 @@ func TestConn_RefusesBadStreams(t *testing.T) {
 		{"long", "length: 2097153 is not 1 to 2097152", CodeFrame, length(MaxFrame + 1)},
 		{"huge", "length: 18446744073709551615 is not", CodeFrame, length(1<<64 - 1)},
 		{"overflow", "the stream is damaged", CodeFrame, bytes.Repeat([]byte{0xff}, 20)},
-		{"unknown", "frame kind 42 is not part of version 1", CodeVersion, []byte{1, 42}},
+		{"unknown", "frame kind 42 is unknown", CodeVersion, []byte{1, 42}},
 		{"field", "ask.what: 9 is not 1 to 2", CodeFrame, []byte{3, 17, 1, 9}},
 	}
 	for _, tt := range tests {
@@ -415,7 +405,7 @@ func allocated(f func()) uint64 {
 
 func FuzzReceive(f *testing.F) {
 	push, batch := newEdits().group(3)
-	f.Add(sent(f, samples(MinVersion)...))
+	f.Add(sent(f, samples()...))
 	f.Add(sent(f, push, batch))
 	f.Add(compressed(f, binary.AppendUvarint(nil, MaxFrame)))
 	f.Add([]byte("GET / HTTP/1.1\r\n"))
@@ -425,7 +415,7 @@ func FuzzReceive(f *testing.F) {
 			t.Fatal("the stream has no end")
 		}
 		for _, frame := range frames {
-			if _, err := AppendFrame(nil, MinVersion, frame); err != nil {
+			if _, err := AppendFrame(nil, frame); err != nil {
 				t.Fatalf("received what cannot be sent: %v", err)
 			}
 		}

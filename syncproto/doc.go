@@ -14,8 +14,7 @@
 //
 // The fields of each kind are drawn in docs/protocol.md, from the tables that
 // the frames' own codec writes. Numbers are big-endian or uvarint in the
-// shortest form. Frames sent before a peer's preamble was read (Hello, Join)
-// are encoded in the sender's lowest version.
+// shortest form.
 //
 // # Invariants
 //

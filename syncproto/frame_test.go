@@ -21,43 +21,9 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// samples returns one frame of each kind that the version has, with no field
-// zero where that is allowed, and the shapes that a field decides.
-func samples(version uint16) []Frame {
-	frames := samples1()
-	for _, f := range frames {
-		switch f := f.(type) {
-		case *Welcome:
-			if f.Proto = version; version >= 2 {
-				f.Lineage = []Fork{{Timeline: 7, Rev: 4000}, {Timeline: 1 << 63, Rev: 1 << 40}}
-			}
-			if version >= 3 {
-				f.AgeMillis = 1500
-				f.Trail = []crm.ChainHash{{1}, {2, 15: 3}}
-			}
-		case *Heartbeat:
-			if version >= 3 {
-				f.AgeMillis = 1500
-			}
-		case *Batch:
-			if version >= 3 && f.Final {
-				f.Repair = 3
-				f.Sums = []BucketSums{{Territory: 17, Sums: [256 * BucketSum]byte{1, 255: 2, 2047: 3}}}
-				f.Buckets = []WholeBuckets{{Territory: 17, Set: BucketSet{1, 31: 0x80}}}
-				f.Nodes = []NodeState{{Node: 13, Incarnation: 2, LastSeq: 900, LastHash: crm.ChainHash{4, 15: 5}}}
-				f.Trimmed = 200
-				f.Items[2].Territory = 18
-			}
-		}
-	}
-	if version >= 3 {
-		frames = append(frames, &Repair{Number: 3, Cursor: 299, Wants: []Want{{Territory: 17, Buckets: BucketSet{1, 31: 0x80}}}},
-			&Reports{Reports: []Report{{Node: 13, Cursor: 250, LowBase: 200, SeenMillis: 1_760_000_000_123}}})
-	}
-	return frames
-}
-
-func samples1() []Frame {
+// samples returns one frame of each kind, with no field zero where that is allowed,
+// and the shapes that a field decides.
+func samples() []Frame {
 	m := bytes.Repeat([]byte{7}, minMutation)
 	chain := crm.ChainHash{1, 2, 3, 15: 16}
 	id := crm.RecordID{0x01, 0x99, 15: 0xff}
@@ -65,23 +31,28 @@ func samples1() []Frame {
 		&Hello{ProtoMin: 1, ProtoMax: 2, Cluster: "acme", Node: 12, Incarnation: 3, NextSeq: 4001, Chain: chain, Timeline: 1,
 			Cursor: 1 << 40, Staged: 1<<40 + 5, LowBase: 900, Schema: 40, Resend: []crm.TerritoryID{17, 300}, Bootstrap: true, Sent: 1_760_000_000_123},
 		&Hello{NextSeq: 1},
-		&Welcome{Proto: 1, Timeline: 1, Incarnation: 3, LastSeq: 4000, LastHash: chain, Head: 1 << 41, HelloSent: 1_760_000_000_123,
-			Received: 1_760_000_000_223, Sent: 1_760_000_000_224, Backup: 77, Leader: true, Masters: []string{"oslo:7100", "[::1]:7100"}},
+		&Welcome{Proto: 4, Timeline: 1, Incarnation: 3, LastSeq: 4000, LastHash: chain, Head: 1 << 41, HelloSent: 1_760_000_000_123,
+			Received: 1_760_000_000_223, Sent: 1_760_000_000_224, Backup: 77, Leader: true, Masters: []string{"oslo:7100", "[::1]:7100"},
+			Lineage: []Fork{{Timeline: 7, Rev: 4000}, {Timeline: 1 << 63, Rev: 1 << 40}}, AgeMillis: 1500, Trail: []crm.ChainHash{{1}, {2, 15: 3}}},
 		&Push{First: 4001, Mutations: [][]byte{m, append(m, 1)}},
 		&Pushed{Seq: 4002},
 		&Batch{Timeline: 1, From: 5, To: 300, Final: true, Upto: 300, Decided: 4002,
 			Outcomes: []crm.Outcome{{Node: 12, Seq: 4001, Rev: 299, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "credit limit"}},
 			Whole:    []crm.TerritoryID{17},
 			Items: []Item{{Kind: ItemRecord, Partial: true, Entity: 20, ID: id, Body: []byte{1, 0}},
-				{Kind: ItemDeleted, Entity: 20, ID: id, Body: []byte{1, 1}}, {Kind: ItemLeft, Entity: 300, ID: id, Rev: 299}},
-			Digests: []TerritoryDigest{{17, [16]byte{9, 15: 9}}}},
+				{Kind: ItemDeleted, Entity: 20, ID: id, Body: []byte{1, 1}}, {Kind: ItemLeft, Entity: 300, ID: id, Rev: 299, Territory: 18}},
+			Digests: []TerritoryDigest{{17, [16]byte{9, 15: 9}}},
+			Repair:  3, Trimmed: 200,
+			Sums:    []BucketSums{{Territory: 17, Sums: [256 * BucketSum]byte{1, 255: 2, 2047: 3}}},
+			Buckets: []WholeBuckets{{Territory: 17, Set: BucketSet{1, 31: 0x80}}},
+			Nodes:   []NodeState{{Node: 13, Incarnation: 2, LastSeq: 900, LastHash: crm.ChainHash{4, 15: 5}}}},
 		&Batch{},
 		&Applied{Cursor: 300, LowBase: 5},
 		&Busy{RetryAfterMillis: 1500, Reason: "the leader is behind"},
 		&Gap{Expected: 4001},
 		&Fenced{Incarnation: 4, Reason: "restored from an old image"},
 		&Frozen{Reason: "two histories"},
-		&Heartbeat{ID: 8, T1: 1_760_000_000_123, T2: 1_760_000_000_223, T3: 1_760_000_000_224, Head: 300, Reply: true},
+		&Heartbeat{ID: 8, T1: 1_760_000_000_123, T2: 1_760_000_000_223, T3: 1_760_000_000_224, Head: 300, Reply: true, AgeMillis: 1500},
 		&Refused{Code: "protocol_version", Message: "upgrade the node: é"},
 		&Join{TokenID: "00c0ffee", Secret: [16]byte{5, 15: 5}, CSR: []byte{0x30, 0}, Role: "replica", City: "Oslo", Sync: "a:1", HTTP: "a:2", Raft: "a:3"},
 		&Joined{Cluster: "acme", Node: 12, Cert: []byte{0x30, 1}, CACert: []byte{0x30, 2}, CAKey: []byte{0x30, 3}, GossipKey: []byte{4},
@@ -90,12 +61,14 @@ func samples1() []Frame {
 		&Forwarded{ID: 9, LastSeq: 4002, RaftIndex: 1 << 33, Code: crm.CodeFrozen, Message: "two histories"},
 		&Ask{ID: 10, What: AskBarrier},
 		&Answer{ID: 10, Index: 1 << 33, Rev: 300, Code: crm.CodeNoLeader, Message: "try later"},
+		&Repair{Number: 3, Cursor: 299, Wants: []Want{{Territory: 17, Buckets: BucketSet{1, 31: 0x80}}}},
+		&Reports{Reports: []Report{{Node: 13, Cursor: 250, LowBase: 200, SeenMillis: 1_760_000_000_123}}},
 	}
 }
 
-func mustDecode(tb testing.TB, b []byte, version uint16) Frame {
+func mustDecode(tb testing.TB, b []byte) Frame {
 	tb.Helper()
-	f, err := DecodeFrame(b, version)
+	f, err := DecodeFrame(b)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -103,19 +76,17 @@ func mustDecode(tb testing.TB, b []byte, version uint16) Frame {
 }
 
 func TestFrame_RoundTrip(t *testing.T) {
-	for version := MinVersion; version <= MaxVersion; version++ {
-		seen := map[Kind]bool{}
-		for _, f := range samples(version) {
-			seen[f.Kind()] = true
-			got := mustDecode(t, mustAppend(t, f, version), version)
-			if diff := cmp.Diff(f, got, cmp.Transformer("plain", plain)); diff != "" {
-				t.Errorf("%s of version %d (-sent +received):\n%s", f.Kind(), version, diff)
-			}
+	seen := map[Kind]bool{}
+	for _, f := range samples() {
+		seen[f.Kind()] = true
+		got := mustDecode(t, mustAppend(t, f))
+		if diff := cmp.Diff(f, got, cmp.Transformer("plain", plain)); diff != "" {
+			t.Errorf("%s (-sent +received):\n%s", f.Kind(), diff)
 		}
-		for k := Kind(1); int(k) < len(kindNames); k++ {
-			if f := newFrame(k); f == nil || f.Kind() != k || seen[k] != (k.since() <= version) {
-				t.Errorf("version %d, kind %d: frame %v, sampled %t", version, k, f, seen[k])
-			}
+	}
+	for k := Kind(1); int(k) < len(kindNames); k++ {
+		if f := newFrame(k); f == nil || f.Kind() != k || !seen[k] {
+			t.Errorf("kind %d: frame %v, sampled %t", k, f, seen[k])
 		}
 	}
 }
@@ -124,58 +95,26 @@ func TestFrame_RoundTrip(t *testing.T) {
 func plain(f Frame) any { return reflect.ValueOf(f).Elem().Interface() }
 
 func TestFrame_EncodingIsSame(t *testing.T) {
-	for version := MinVersion; version <= MaxVersion; version++ {
-		var b strings.Builder
-		for _, f := range samples(version) {
-			fmt.Fprintf(&b, "%s %x\n", f.Kind(), mustAppend(t, f, version))
-		}
-		golden(t, fmt.Sprintf("frames_v%d.hex", version), b.String())
+	var b strings.Builder
+	for _, f := range samples() {
+		fmt.Fprintf(&b, "%s %x\n", f.Kind(), mustAppend(t, f))
 	}
+	golden(t, "frames.hex", b.String())
 }
 
 func TestFrame_DecodesGolden(t *testing.T) {
-	for version := MinVersion; version <= MaxVersion; version++ {
-		text, err := os.ReadFile(filepath.Join("testdata", fmt.Sprintf("frames_v%d.hex", version)))
+	text, err := os.ReadFile(filepath.Join("testdata", "frames.hex"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	for i, f := range samples() {
+		b, err := hex.DecodeString(strings.Fields(lines[i])[1])
 		if err != nil {
 			t.Fatal(err)
 		}
-		lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-		for i, f := range samples(version) {
-			b, err := hex.DecodeString(strings.Fields(lines[i])[1])
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := mustDecode(t, b, version); !reflect.DeepEqual(got, f) {
-				t.Errorf("version %d, line %d: got %+v, want %+v", version, i+1, plain(got), plain(f))
-			}
-		}
-	}
-}
-
-// What an older version cannot say must not be lost in silence.
-func TestFrame_AVersionHasItsFieldsOnly(t *testing.T) {
-	for _, c := range []struct {
-		f       Frame
-		version uint16
-		want    string
-	}{
-		{&Welcome{Proto: 1, Lineage: []Fork{{1, 2}}}, 1, "welcome.lineage: version 1 has no such field"},
-		{&Batch{Trimmed: 1, To: 2}, 2, "batch.repair: version 2 has no such field"},
-		{&Batch{Nodes: make([]NodeState, 1)}, 1, "batch.repair: version 1 has no such field"},
-		{&Batch{Items: []Item{{Kind: ItemLeft, Territory: 1}}}, 2, "batch.items[0].territory: version 2 has no such field"},
-		{&Heartbeat{AgeMillis: 1}, 2, "heartbeat.age_ms: version 2 has no such field"},
-		{&Welcome{Proto: 2, AgeMillis: 1}, 2, "welcome.age_ms: version 2 has no such field"},
-		{&Welcome{Proto: 2, Trail: make([]crm.ChainHash, 1)}, 2, "welcome.trail: version 2 has no such field"},
-		{&Repair{Number: 1}, 2, "version 2 has no such frame"},
-		{&Reports{}, 1, "version 1 has no such frame"},
-	} {
-		_, err := AppendFrame(nil, c.version, c.f)
-		wantError(t, err, CodeFrame, c.want)
-	}
-	for _, f := range samples(3) {
-		b := mustAppend(t, f, 3)
-		if _, err := DecodeFrame(b, 2); err == nil != (f.Kind() != KindBatch && f.Kind() != KindHeartbeat && f.Kind() != KindRepair && f.Kind() != KindReports) {
-			t.Errorf("%s of version 3, read as of version 2: %v", f.Kind(), err)
+		if got := mustDecode(t, b); !reflect.DeepEqual(got, f) {
+			t.Errorf("line %d: got %+v, want %+v", i+1, plain(got), plain(f))
 		}
 	}
 }
@@ -243,7 +182,7 @@ func wantError(tb testing.TB, err error, code crm.Code, text string) {
 }
 
 func TestDecodeFrame_Refuses(t *testing.T) {
-	valid := mustAppend(t, &Pushed{Seq: 1}, MaxVersion)
+	valid := mustAppend(t, &Pushed{Seq: 1})
 	tests := []struct {
 		name, want string
 		code       crm.Code
@@ -251,9 +190,9 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 	}{
 		{"nothing", "length: 0 is not 1 to 2097152", CodeFrame, nil},
 		{"too long", "length: 2097153 is not", CodeFrame, make([]byte, MaxFrame+1)},
-		{"kind 0", "frame kind 0 is not part of version 4", CodeVersion, []byte{0}},
-		{"kind 21", "frame kind 21 is not part of version 4", CodeVersion, []byte{21}},
-		{"kind 42", "frame kind 42 is not part of version 4", CodeVersion, []byte{42, 1}},
+		{"kind 0", "frame kind 0 is unknown", CodeVersion, []byte{0}},
+		{"kind 21", "frame kind 21 is unknown", CodeVersion, []byte{21}},
+		{"kind 42", "frame kind 42 is unknown", CodeVersion, []byte{42, 1}},
 		{"rest", "pushed: 1 bytes left over", CodeFrame, append(valid, 0)},
 		{"long number", "pushed.seq: bad number", CodeFrame, []byte{4, 0x81, 0}},
 		{"huge number", "pushed.seq: bad number", CodeFrame, append([]byte{4}, bytes.Repeat([]byte{0xff}, 11)...)},
@@ -271,7 +210,7 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := DecodeFrame(tt.b, MaxVersion)
+			_, err := DecodeFrame(tt.b)
 			wantError(t, err, tt.code, tt.want)
 		})
 	}
@@ -304,7 +243,7 @@ func TestAppendFrame_Refuses(t *testing.T) {
 		{"ask.what: 0 is not", &Ask{}},
 	}
 	for _, tt := range tests {
-		dst, err := AppendFrame([]byte("kept"), MaxVersion, tt.f)
+		dst, err := AppendFrame([]byte("kept"), tt.f)
 		wantError(t, err, CodeFrame, tt.want)
 		if string(dst) != "kept" {
 			t.Errorf("%s: %d bytes stand after the failure", tt.want, len(dst))
@@ -314,17 +253,17 @@ func TestAppendFrame_Refuses(t *testing.T) {
 
 func TestMessage_IsCutNotRefused(t *testing.T) {
 	long := strings.Repeat("é", maxMessage) // the cut falls inside no rune
-	got := mustDecode(t, mustAppend(t, &Frozen{Reason: "x" + long + "\xff"}, 1), 1).(*Frozen).Reason
+	got := mustDecode(t, mustAppend(t, &Frozen{Reason: "x" + long + "\xff"})).(*Frozen).Reason
 	if want := "x" + long[:maxMessage-2]; got != want {
 		t.Errorf("got %d bytes, want %d", len(got), len(want))
 	}
 }
 
 func TestFrame_EveryTruncationIsAnError(t *testing.T) {
-	for _, f := range samples(MaxVersion) {
-		b := mustAppend(t, f, MaxVersion)
+	for _, f := range samples() {
+		b := mustAppend(t, f)
 		for n := range b {
-			if _, err := DecodeFrame(b[:n], MaxVersion); err == nil {
+			if _, err := DecodeFrame(b[:n]); err == nil {
 				t.Errorf("%s: %d of %d bytes decoded", f.Kind(), n, len(b))
 			}
 		}
@@ -344,7 +283,7 @@ func TestBatch_SizeBoundsEncoding(t *testing.T) {
 	_, b := e.group(300)
 	b.Outcomes = []crm.Outcome{{Node: 1<<32 - 1, Seq: 1<<64 - 1, Rev: crm.Pending - 1, Kind: crm.Parked, Code: crm.CodeGuard, Message: strings.Repeat("m", 300)}}
 	b.Whole = []crm.TerritoryID{1<<32 - 1}
-	if got, most := len(mustAppend(t, b, MaxVersion)), b.Size(); got > most || most > got+300*16+200 {
+	if got, most := len(mustAppend(t, b)), b.Size(); got > most || most > got+300*16+200 {
 		t.Errorf("%d bytes, Size says %d", got, most)
 	}
 	full := &Batch{Items: []Item{{Kind: ItemRecord, Body: make([]byte, MaxBody)}}, Digests: make([]TerritoryDigest, 3000)}
@@ -352,17 +291,17 @@ func TestBatch_SizeBoundsEncoding(t *testing.T) {
 		full.Items = append(full.Items, Item{Kind: ItemRecord, Body: make([]byte, 1000)})
 	}
 	full.Items = append(full.Items, Item{Kind: ItemRecord, Body: make([]byte, MaxBody)})
-	mustAppend(t, full, MaxVersion)
+	mustAppend(t, full)
 }
 
 func TestFrame_EncodeDecodeIsIdentity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := anyFrame(t)
-		b, err := AppendFrame(nil, MaxVersion, f)
+		b, err := AppendFrame(nil, f)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := DecodeFrame(b, MaxVersion)
+		got, err := DecodeFrame(b)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -379,8 +318,6 @@ func anyFrame(t *rapid.T) Frame {
 	switch f := f.(type) {
 	case *Hello:
 		f.NextSeq++
-	case *Welcome:
-		f.Proto = MaxVersion
 	case *Batch:
 		f.To = max(f.From, f.Upto, f.To)
 	case *Busy:
@@ -451,21 +388,19 @@ func fillSlice(t *rapid.T, v reflect.Value, name string) {
 }
 
 func FuzzDecodeFrame(f *testing.F) {
-	for version := MinVersion; version <= MaxVersion; version++ {
-		for _, s := range samples(version) {
-			f.Add(mustAppend(f, s, version), version)
-		}
+	for _, s := range samples() {
+		f.Add(mustAppend(f, s))
 	}
-	f.Add([]byte{5, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0x07}, MaxVersion)
-	f.Fuzz(func(t *testing.T, b []byte, version uint16) {
-		frame, err := DecodeFrame(b, version)
+	f.Add([]byte{5, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0x07})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		frame, err := DecodeFrame(b)
 		if err != nil {
 			if _, ok := errors.AsType[*crm.Error](err); !ok {
 				t.Fatalf("error without a code: %v", err)
 			}
 			return
 		}
-		again, err := AppendFrame(nil, version, frame)
+		again, err := AppendFrame(nil, frame)
 		if err != nil || !bytes.Equal(again, b) {
 			t.Fatalf("%x was decoded and encoded to %x, %v", b, again, err)
 		}

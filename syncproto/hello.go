@@ -60,13 +60,13 @@ type Welcome struct {
 	Backup      crm.Rev  // what a backup of the masters covers; 0: there is none
 	Leader      bool     // the answering master leads
 	Masters     []string // host:port of each, to dial next time
-	Lineage     []Fork   // of Timeline, oldest first: the timelines that it came from; Proto 2
-	AgeMillis   uint32   // how long ago Head was known to be the leader's; 0 at the leader, the highest if nobody knows; Proto 3
+	Lineage     []Fork   // of Timeline, oldest first: the timelines that it came from
+	AgeMillis   uint32   // how long ago Head was known to be the leader's; 0 at the leader, the highest if nobody knows
 
 	// Trail is for a disk whose history may have parted from theirs: the chain
 	// hashes after theirs, oldest first, as far back as they are kept and up to the
 	// lower of LastSeq and Hello.NextSeq-1. The last one that the disk has too is
-	// where the two histories part. Proto 3.
+	// where the two histories part.
 	Trail []crm.ChainHash
 }
 
@@ -100,21 +100,12 @@ func (f *Welcome) fields(c *codec) {
 	c.rev("backup", &f.Backup)
 	c.flag("leader", &f.Leader)
 	c.addresses("masters", &f.Masters)
-	if c.mode != describing {
-		c.version = f.Proto // a Welcome says itself which version it is
-	}
-	if c.since(2, len(f.Lineage) > 0, "lineage") {
-		each(c, "lineage (2)", &f.Lineage, maxLineage, 2, func(a *Fork) {
-			number(c, "timeline", &a.Timeline)
-			c.rev("rev", &a.Rev)
-		})
-	}
-	if c.since(3, f.AgeMillis > 0, "age_ms") {
-		number(c, "age_ms (3)", &f.AgeMillis)
-	}
-	if c.since(3, len(f.Trail) > 0, "trail") {
-		each(c, "trail (3)", &f.Trail, MaxTrail, len(crm.ChainHash{}), func(h *crm.ChainHash) { c.fixed("hash", h[:]) })
-	}
+	each(c, "lineage", &f.Lineage, maxLineage, 2, func(a *Fork) {
+		number(c, "timeline", &a.Timeline)
+		c.rev("rev", &a.Rev)
+	})
+	number(c, "age_ms", &f.AgeMillis)
+	each(c, "trail", &f.Trail, MaxTrail, len(crm.ChainHash{}), func(h *crm.ChainHash) { c.fixed("hash", h[:]) })
 }
 
 func (c *codec) addresses(name string, v *[]string) {
@@ -131,7 +122,7 @@ type Heartbeat struct {
 	Head  crm.Rev
 	Reply bool // this is the answer
 
-	AgeMillis uint32 // of an answer, as in Welcome; from version 3
+	AgeMillis uint32 // of an answer, as in Welcome
 }
 
 // Kind returns KindHeartbeat.
@@ -144,9 +135,7 @@ func (f *Heartbeat) fields(c *codec) {
 	c.time("t3", &f.T3)
 	c.rev("head", &f.Head)
 	c.flag("reply", &f.Reply)
-	if c.since(3, f.AgeMillis > 0, "age_ms") {
-		number(c, "age_ms (3)", &f.AgeMillis)
-	}
+	number(c, "age_ms", &f.AgeMillis)
 }
 
 // A Refused ends the conversation for a cause that trying again does not cure:

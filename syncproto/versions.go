@@ -6,10 +6,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The versions of the protocol this program speaks, both inclusive. What each
-// added is in docs/protocol.md.
+// The versions of the protocol this program speaks, both inclusive. Versions 1 to 3
+// were never released. docs/protocol.md says how to add one.
 const (
-	MinVersion uint16 = 1
+	MinVersion uint16 = 4
 	MaxVersion uint16 = 4
 )
 

@@ -26,7 +26,7 @@ type Node struct {
 	Leader  bool       `json:"leader,omitempty"`
 	Program string     `json:"program,omitempty"` // as it has told last; absent: it has not
 	// Knows is the newest version that it speaks. It is 0 for a master that does not answer now, and for a replica
-	// that has not said, which none does before version 4 is active.
+	// that has not said yet.
 	Knows uint16 `json:"knows,omitempty"`
 	Holds bool   `json:"holds,omitempty"` // of a master: upgrades are finalized by hand only
 }
@@ -85,7 +85,7 @@ func (s Status) MayFinalize() error {
 		if !n.Master || n.Knows >= s.Target() {
 			continue
 		}
-		message := fmt.Sprintf("it knows version %d, and others %d: upgrade its program, or take the setting protocol out of its file", n.Knows, s.Target())
+		message := fmt.Sprintf("it knows version %d, and others %d: upgrade its program", n.Knows, s.Target())
 		if n.Knows == 0 {
 			message = "it does not answer, so nobody knows which program it has: start it, or remove it"
 		}

@@ -18,7 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/insider"
 	"github.com/tradepost-crm/tradepost/jobs"
@@ -209,7 +208,7 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	m := req.Mutation(deskNode, deskLineage, true)
+	m := req.Mutation(deskNode, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	err = d.base.View(func(tx *store.Tx) error {
 		dec, err = crm.Decide(tx, m, d.env(crm.Pending, m.HLC))
@@ -219,7 +218,7 @@ func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err er
 }
 
 func (d *desk) env(rev crm.Rev, at crm.HLC) crm.Env {
-	return crm.Env{Rev: rev, HLC: at, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Level: trade.Level, Business: rule.Business{}}
+	return crm.Env{Rev: rev, HLC: at, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
 }
 
 // far takes an edit whose author had not seen what this desk shows.
@@ -233,7 +232,7 @@ func (d *desk) far(req crm.Request) crm.Outcome {
 
 func (d *desk) decide(node crm.NodeID, req crm.Request) (crm.Outcome, error) {
 	d.now = d.now.Add(time.Second)
-	m := req.Mutation(node, deskLineage, true)
+	m := req.Mutation(node, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	if n := len(crm.AppendMutation(nil, m)); n > crm.MaxMutation {
 		return crm.Outcome{}, &crm.Error{Code: crm.CodeTooLarge, Message: "the edit is over 64 KiB"}

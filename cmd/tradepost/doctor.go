@@ -180,7 +180,7 @@ func quorumFinding(ctx context.Context, api *httpapi.Client, ill checkup.Grade) 
 	f := checkup.Finding{Check: "quorum", Grade: checkup.Good, Found: quorumText(s)}
 	switch {
 	case err != nil:
-		f.Grade, f.Found, f.Remedy = checkup.Warning, "the masters' health was not told", "Earlier releases do not tell it, and later ones only to admins: look at tradepost status of each master."
+		f.Grade, f.Found, f.Remedy = checkup.Warning, "the masters' health was not told", "Only admins are told: look at tradepost status of each master."
 	case !s.Healthy:
 		f.Grade, f.Remedy = ill, "Start or replace that master; tradepost operator autopilot state shows more."
 		for _, x := range s.Servers {

@@ -172,7 +172,7 @@ func (c *cli) awaitOrder(ctx context.Context, api *httpapi.Client, n httpapi.Nod
 		select {
 		case <-ctx.Done():
 			return n, &crm.Error{Code: codeUnanswered, Item: item, Message: fmt.Sprintf("%s; the order stands until `tradepost node resume %d`",
-				cmp.Or(said, "it has not answered: it is down, cut off, or of an earlier release"), n.Node)}
+				cmp.Or(said, "it has not answered: it is down or cut off"), n.Node)}
 		case <-time.After(orderPoll):
 		}
 		nodes, err := api.Nodes(ctx)

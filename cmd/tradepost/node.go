@@ -27,7 +27,7 @@ func (c *cli) nodeCommand() *cobra.Command {
 		newest := slices.MaxFunc(append(nodes, httpapi.NodeText{}), func(a, b httpapi.NodeText) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
 		for _, n := range nodes {
 			if n.Protocol < newest && n.Status != "removed" {
-				c.note("node %d at %s has an earlier program than others; what this release adds comes once it is upgraded, or removed", n.Node, n.Site)
+				c.note("node %d at %s has an earlier program than others: upgrade it", n.Node, n.Site)
 			}
 			if n.Frozen != "" && n.Status != "removed" {
 				c.note("node %d at %s is frozen, its edits wait there; `tradepost node thaw --help` has the way out", n.Node, n.Site)

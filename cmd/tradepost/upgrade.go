@@ -52,7 +52,7 @@ func nextOfUpgrade(s upgrade.Status) string {
 	case s.Phase() == upgrade.Rolling && s.Held():
 		return fmt.Sprintf("; %d can be finalized once every master knows it", s.Target())
 	case s.Phase() != upgrade.Finalized:
-		return fmt.Sprintf("; %d is finalized by itself once every master knows it, unless one holds it (`tradepost upgrade hold`); holds of masters before version 4 do not show here", s.Target())
+		return fmt.Sprintf("; %d is finalized by itself once every master knows it, unless one holds it (`tradepost upgrade hold`)", s.Target())
 	}
 	for _, n := range s.Nodes {
 		if !n.Master && n.Knows < s.Active {
@@ -101,7 +101,7 @@ The exit code is 1 if the upgrade should not begin.`,
 		if s.MasterStatus == nil {
 			return usage("--addr", "node %d is a replica; ask a master", s.Node)
 		}
-		active := max(s.Level, 1) // the first release does not say
+		active := s.Level
 		found := append([]checkup.Finding{versionFinding(active), quorumFinding(ctx, api, checkup.Failure)}, symptoms(s, c.now())...)
 		if versions, err := api.Upgrade(ctx); active < syncproto.MaxVersion && (err != nil || !versions.Held()) {
 			found = append(found, checkup.Finding{Check: "way back", Grade: checkup.Warning, Found: "no master is known to hold the upgrade: it is final once the last one has this program",

@@ -9,17 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// At returns how masters of a level look whether a new record is there already: nil, not
-// at all, below the level that merges. Masters decide by all of this package, words that
-// it knows included: what answers otherwise needs a new level.
-func At(level uint16) crm.Matcher {
-	if level < crm.LevelMerge {
-		return nil
-	}
-	return Matcher{}
-}
-
-// A Matcher merges what is beyond doubt one, and suggests what is likely.
+// A Matcher merges what is beyond doubt one, and suggests what is likely. Masters decide by all
+// of this package, its word lists included: a change of its answers needs a new protocol version.
 type Matcher struct{}
 
 // Match is [Find] among those that may be meant.

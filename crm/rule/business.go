@@ -16,15 +16,6 @@ type Business struct{ trade.Business }
 
 var _ crm.Business = Business{}
 
-// At returns what masters of a level decide beside what people ask for: nil, nothing,
-// below trade.Level. A branch that did more would show what nobody decides.
-func At(level uint16) crm.Business {
-	if level < trade.Level {
-		return nil
-	}
-	return Business{}
-}
-
 // Derive gives new records their defaults and works out computed fields: before what
 // package trade derives those that this may follow from, and then those that follow from it.
 func (b Business) Derive(d *crm.Draft) error {

@@ -13,9 +13,6 @@ type Business struct{}
 
 var _ crm.Business = Business{}
 
-// Level is the level of decision logic from which on masters decide by Business.
-const Level = 4
-
 // documents are the entities with lines, which are of the entity NAME_line.
 var documents = []string{"opportunity", "quote", "order", "invoice", "credit_note"}
 

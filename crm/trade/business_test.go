@@ -122,7 +122,7 @@ func (o *office) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm.O
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(o.seq) * 1000), Site: cmp.Or(o.site, "hq"), Home: crm.FirstTerritory, Admin: o.site == "", Level: 4, Business: o.rules, Writable: o.holds})
+		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(o.seq) * 1000), Site: cmp.Or(o.site, "hq"), Home: crm.FirstTerritory, Admin: o.site == "", Business: o.rules, Writable: o.holds})
 		if err != nil {
 			return err
 		}
