@@ -55,7 +55,7 @@ func givesRights(e *crm.Entity, was, now *crm.Record) bool {
 		had, has := was.Value(f.ID), now.Value(f.ID)
 		switch name { // anybody may be put out, and nobody back in
 		case "signed_out":
-			return has.Time().Before(had.Time())
+			return false // crm.Decide lets it move forward only
 		case "active":
 			return has.Bool() && !had.Bool()
 		}

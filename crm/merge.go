@@ -59,12 +59,19 @@ func (d *decider) assign(i int, e *Entity, r *Record, op *Op, in Input) error {
 		return nil
 	case f.Rule() == Transition && cur != nil && !d.allows(f, cur.Value.Str(), in.Value.Str()):
 		return d.parkMove(i, e, r, f, op, in.Value)
+	case monotonic(e, f) && cur != nil && Compare(in.Value, cur.Value) < 0 && d.saw(cur.Stamp, op):
+		return reject(CodeForbidden, f.Name, "a sign-out or password change cannot be undone: sign in again")
 	case cur == nil || d.saw(cur.Stamp, op):
 		d.put(r, f.ID, in.Value)
 		return nil
 	}
 	return d.concurrent(i, e, r, f, *cur, in.Value, op)
 }
+
+// monotonic reports whether the field's value never decreases; Null is the lowest value. An
+// earlier user.signed_out would make revoked sessions and tokens valid again. It is not a
+// Policy, because whoever may edit the schema could change that.
+func monotonic(e *Entity, f *Field) bool { return f.Name == "signed_out" && e.Name == "user" }
 
 // saw reports whether op's author had seen the value stamped s, or this very
 // Mutation set it. What the author saw in another timeline is clamped to what
@@ -114,14 +121,18 @@ func (d *decider) concurrent(i int, e *Entity, r *Record, f *Field, cur Cell, v 
 		d.put(r, f.ID, v)
 		return err
 	}
-	if f.Rule() == Review {
+	if f.Rule() == Review && !monotonic(e, f) {
 		d.park(d.fieldNote("parked", i, e, r, f, op), CodeConflict, fmt.Sprintf("%s of %s was changed meanwhile; your proposal waits for review", f.Label, e.TitleOf(r)),
 			side(cur.Value, cur.Stamp), side(v, d.stamp))
 		return nil
 	}
 	kept, lost := cur.Stamp, d.stamp
 	keptValue, lostValue := cur.Value, v
-	if f.Rule() == Transition || concurrentOrder(d.stamp, cur.Stamp) > 0 {
+	wins := f.Rule() == Transition || concurrentOrder(d.stamp, cur.Stamp) > 0
+	if monotonic(e, f) {
+		wins = Compare(v, cur.Value) > 0
+	}
+	if wins {
 		kept, lost, keptValue, lostValue = lost, kept, lostValue, keptValue
 		d.put(r, f.ID, v)
 	}

@@ -137,7 +137,7 @@ func (d *decider) mergeRecord(e *Entity, gone, kept *Record) (*Record, error) {
 func (d *decider) fill(e *Entity, gone, kept *Record) error {
 	for _, f := range e.Fields {
 		g, k := gone.Cell(f.ID), kept.Value(f.ID)
-		if g == nil || g.Value.IsNull() || d.chosen(kept, f) || f.Series != "" || f.Name == territoryField && e.Parent == "" {
+		if g == nil || g.Value.IsNull() || d.chosen(kept, f) && !monotonic(e, f) || f.Series != "" || f.Name == territoryField && e.Parent == "" {
 			continue
 		}
 		switch {
@@ -149,6 +149,7 @@ func (d *decider) fill(e *Entity, gone, kept *Record) error {
 				return err
 			}
 			continue
+		case monotonic(e, f) && Compare(g.Value, k) > 0:
 		case !k.IsNull() || g.Value.Link() == kept.ID || f.Kind == Link && g.Value.Link() == gone.ID:
 			continue
 		}
