@@ -88,12 +88,9 @@ func (w *world) save(ctx context.Context, name string, look func(*store.Reader) 
 	if err != nil {
 		return receipt, err
 	}
-	if receipt, err = api.Commit(ctx, req); err != nil {
-		return receipt, err
-	}
-	w.edits[m.Name] = append(w.edits[m.Name], receipt.Seq)
-	if receipt.Outcome != nil { // decided, but not shown here yet
-		_, err = api.Await(ctx, receipt.Seq)
+	receipt, err = api.Commit(ctx, req)
+	if err == nil || receipt.Outcome != nil {
+		w.edits[m.Name] = append(w.edits[m.Name], receipt.Seq)
 	}
 	return receipt, err
 }

@@ -236,7 +236,7 @@ func (h *history) edit(ctx context.Context) error {
 func (h *history) save(ctx context.Context, at string, look func(*store.Reader) error, words ...string) (bool, error) {
 	soon, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	receipt, err := h.w.save(soon, at, look, words)
+	_, err := h.w.save(soon, at, look, words)
 	if err != nil {
 		if ctx.Err() != nil || crm.CodeOf(err) == crm.CodeInternal && soon.Err() == nil {
 			return false, err
@@ -244,7 +244,7 @@ func (h *history) save(ctx context.Context, at string, look func(*store.Reader) 
 		return false, nil
 	}
 	h.tale.Acked++
-	return receipt.Outcome == nil || receipt.Outcome.Kind != crm.Rejected, nil
+	return true, nil
 }
 
 func (h *history) count(ctx context.Context, at, contact string, n int64) error {

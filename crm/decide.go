@@ -17,13 +17,18 @@ type Env struct {
 	Lineage  Lineage                // of the records: what a Rev of the Mutation's Timeline means among them
 	Business Business               // nil: nothing follows from what people enter
 	Matcher  Matcher                // nil: nobody looks whether a new record is there already
+
+	// LastNumber returns the last number issued in the masters' series of a field. It is nil
+	// unless a master took the Mutation: a replica numbers its documents itself.
+	LastNumber func(*Entity, *Field) (int64, error)
 }
 
 // A Decision is the verdict on a Mutation and what it writes.
 type Decision struct {
 	Outcome Outcome
-	Writes  []*Record // new states, each record once, in order of first touch
-	Refused []Refusal // creations that will never be
+	Writes  []*Record        // new states, each record once, in order of first touch
+	Refused []Refusal        // creations that will never be
+	Numbers map[string]int64 // by series, the last document number that it issues: see Env.LastNumber
 }
 
 // A Refusal ties a record that was never created to the attention record that
@@ -79,6 +84,7 @@ type decider struct {
 	about   []*Record                        // what each note is about, as it was found; nil: no record
 	via     *Record                          // the merge record over which an edit came to the record at hand; nil: it names that one
 	united  bool                             // whether match has merged a new record
+	numbers map[string]int64                 // see Decision.Numbers
 	outcome Outcome
 }
 
@@ -161,7 +167,7 @@ func (d *decider) run() error {
 }
 
 func (d *decider) decision() Decision {
-	dec := Decision{Outcome: d.outcome}
+	dec := Decision{Outcome: d.outcome, Numbers: d.numbers}
 	for _, id := range d.order {
 		dec.Writes = append(dec.Writes, d.work[id])
 	}
@@ -368,6 +374,9 @@ func (d *decider) create(e *Entity, old *Record, op *Op) error {
 	d.put(r, FieldCreatedAt, InstantMillis(d.env.HLC.Millis()))
 	d.put(r, FieldCreatedBy, TextValue(d.m.Actor))
 	if err := d.assignAll(0, e, r, op); err != nil {
+		return err
+	}
+	if err := d.numberDocument(e, r); err != nil {
 		return err
 	}
 	if err := d.defaults(e, r); err != nil {

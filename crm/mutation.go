@@ -275,6 +275,23 @@ func (o Outcome) Stands() bool {
 	return o.Kind != Rejected && (o.Kind != Parked || o.Code != CodeRule)
 }
 
+// Err returns nil if the Mutation stands, else an *Error of op with the outcome's code and message.
+func (o Outcome) Err(op string) error {
+	if o.Stands() {
+		return nil
+	}
+	return &Error{Code: o.Code, Op: op, Message: o.Message}
+}
+
+// Refusal is Err for the trial decision that a node makes before it takes an edit. It also
+// refuses a transition that would be parked, since the author can still correct it.
+func (o Outcome) Refusal(op string) error {
+	if o.Kind == Parked && o.Code == CodeTransition {
+		return &Error{Code: o.Code, Op: op, Message: o.Message}
+	}
+	return o.Err(op)
+}
+
 // AppendOutcome appends the encoding of o.
 func AppendOutcome(dst []byte, o Outcome) []byte {
 	dst = append(dst, byte(o.Kind))

@@ -87,7 +87,7 @@ type Field struct {
 	Scale    uint8       `json:"scale,omitempty"`     // digits shown of a Decimal; more are kept
 	Money    bool        `json:"money,omitempty"`     // a Decimal that carries a currency
 	Max      int         `json:"max,omitempty"`       // longest text in bytes; 0 is MaxText
-	Series   string      `json:"series,omitempty"`    // document number series: "ORD" numbers ORD-<site>-000001
+	Series   string      `json:"series,omitempty"`    // document number series: "ORD"; see DocumentNumber
 	Default  string      `json:"default,omitempty"`   // parsed by Parse when a creation leaves the field out
 	Options  []Option    `json:"options,omitempty"`   // of a Choice or Choices; empty allows any text
 	Moves    [][2]string `json:"moves,omitempty"`     // allowed (from, to) of a Transition field; empty allows all

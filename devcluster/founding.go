@@ -181,11 +181,11 @@ func (c *Cluster) newID() crm.RecordID { return crm.NewRecordID(c.now(), c.rando
 // decide commits an edit at the leader and returns once it stands and is shown
 // there.
 func (c *Cluster) decide(ctx context.Context, intent string, ops ...crm.Op) error {
-	return c.commit(ctx, crm.Request{Actor: actor, Intent: intent, Ops: ops}, true)
+	return c.commit(ctx, crm.Request{Actor: actor, Intent: intent, Ops: ops})
 }
 
 // commit returns once the edit stands.
-func (c *Cluster) commit(ctx context.Context, req crm.Request, shown bool) error {
+func (c *Cluster) commit(ctx context.Context, req crm.Request) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
 		return err
@@ -195,11 +195,6 @@ func (c *Cluster) commit(ctx context.Context, req crm.Request, shown bool) error
 		return err
 	}
 	receipt, err := api.Commit(ctx, req)
-	if err == nil && (shown || receipt.Outcome == nil) {
-		var o crm.Outcome
-		o, err = api.Await(ctx, receipt.Seq)
-		receipt.Outcome = &o
-	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", req.Intent, err)
@@ -220,7 +215,7 @@ func (c *Cluster) seed(ctx context.Context, places []wan.Site) error {
 	}
 	data := sample.New(c.opts.Seed, c.opts.Accounts, sites, c.now())
 	for req := range data.Shared() {
-		if err := c.commit(ctx, req, false); err != nil {
+		if err := c.commit(ctx, req); err != nil {
 			return err
 		}
 	}
@@ -238,7 +233,7 @@ func (c *Cluster) seedAccounts(ctx context.Context, data *sample.Data) error {
 		wg.Go(func() {
 			for i := first; i < c.opts.Accounts; i += seeders {
 				for req := range data.Accounts(i, i+1) {
-					if err := c.commit(ctx, req, false); err != nil {
+					if err := c.commit(ctx, req); err != nil {
 						cancel(fmt.Errorf("account %d: %w", i+1, err))
 						return
 					}

@@ -39,11 +39,8 @@ func (m *Master) announce(ctx context.Context) error {
 	m.log.Info("this master's record is brought up to date", "fields", len(cells))
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	r, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Seen: n.Token, Cells: cells}}})
-	if err != nil {
-		return err
-	}
-	return rejected("announce", r.Outcome)
+	_, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Seen: n.Token, Cells: cells}}})
+	return err
 }
 
 // tellable returns the head of this master's witness, or the one that was told while that is

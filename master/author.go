@@ -45,7 +45,6 @@ type author struct {
 	next        crm.Seq       // number of the next Mutation
 	chain       crm.ChainHash // of the one before
 	held        *intake       // did not fit into the batch before
-	numbers     numbers
 }
 
 // An intake is a request on its way to being decided.
@@ -69,54 +68,50 @@ type authored struct {
 }
 
 func newAuthor(m *Master) *author {
-	return &author{m: m, queue: make(chan *intake, maxWaiting), stopped: make(chan struct{}), numbers: numbers{}}
+	return &author{m: m, queue: make(chan *intake, maxWaiting), stopped: make(chan struct{})}
 }
 
-// Commit has an edit decided. The Receipt holds the outcome, which may be a
-// rejection. Errors are *crm.Error: with the code of the rule that the edit
-// breaks by what is decided already; no_leader, unavailable or too_large, and
-// nothing was changed; or timeout, if ctx ended first: then the edit will be
-// decided, and [Master.Await] tells how.
+// Commit has an edit decided. If the error is nil the edit stands, a crm.Local read
+// at this master sees it, and the Receipt holds its Outcome. A document number left
+// empty in a creation is assigned in the decision, from the masters' series.
+//
+// Errors are *crm.Error:
+//   - the code of the rule that the edit breaks: nothing of it stands. If the rejection
+//     was logged, the Receipt holds its Outcome.
+//   - no_leader, unavailable or too_large: nothing was changed.
+//   - timeout: ctx ended or the master stopped first. The edit may stand, and
+//     [Master.Await] tells its outcome.
 func (m *Master) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	start := m.now()
 	if err := m.precheck(ctx, req); err != nil {
 		return crm.Receipt{}, err
 	}
 	r, err := m.author.commit(ctx, req)
-	if err == nil {
-		trace := m.cfg.Tracer.Saved(ctx, tracing.Edit{Node: r.Node, Seq: r.Seq}, start)
-		meter.Observe(m.cfg.Metrics.ack.WithLabelValues("cluster"), m.now().Sub(start), trace)
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	trace := m.cfg.Tracer.Saved(ctx, tracing.Edit{Node: r.Node, Seq: r.Seq}, start)
+	meter.Observe(m.cfg.Metrics.ack.WithLabelValues("cluster"), m.now().Sub(start), trace)
+	return r, r.Outcome.Err(req.Intent)
 }
 
 // precheck refuses what would be rejected anyway, without a round of Raft. What
 // was decided a moment ago may not be committed to bbolt yet, so an edit that
 // seems wrong is looked at again once it is.
 func (m *Master) precheck(ctx context.Context, req crm.Request) error {
-	err := m.prejudge(req)
-	if err == nil {
+	if _, err := m.Try(ctx, req); err == nil {
 		return nil
 	}
 	if err := m.ledger.waitRev(ctx, m.ledger.evaluated()); err != nil {
 		return err
 	}
-	return m.prejudge(req)
-}
-
-func (m *Master) prejudge(req crm.Request) error {
-	_, err := m.judge(req, false)
+	_, err := m.Try(ctx, req)
 	return err
 }
 
 // Try returns what Commit would make of the edit now. Nothing is changed, and what is new has no
 // document number yet. The errors are those of the rules that the edit breaks.
-func (m *Master) Try(_ context.Context, req crm.Request) (crm.Decision, error) {
-	return m.judge(req, true)
-}
-
-// judge decides the edit on what is committed here, priced as its new lines will be.
-func (m *Master) judge(req crm.Request, priced bool) (dec crm.Decision, err error) {
+func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
 	err = m.ledger.db().View(func(tx *store.Tx) error {
 		head, err := tx.Rev()
 		if err != nil {
@@ -129,23 +124,20 @@ func (m *Master) judge(req crm.Request, priced bool) (dec crm.Decision, err erro
 		mut := req.Mutation(m.node, lineage)
 		mut.Seq, mut.Schema = crm.Seq(crm.Pending), tx.Schema().Version
 		now := crm.NewHLC(m.millis())
-		if priced {
-			if mut.Ops, err = trade.Priced(tx, mut.Ops, now); err != nil {
-				return err
-			}
+		if mut.Ops, err = trade.Priced(tx, mut.Ops, now); err != nil {
+			return err
 		}
 		dec, err = crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Business: rule.Business{}})
 		if err != nil {
 			return err
 		}
-		if dec.Outcome.Kind == crm.Rejected {
-			return &crm.Error{Code: dec.Outcome.Code, Op: req.Intent, Message: dec.Outcome.Message}
-		}
-		return nil
+		return dec.Outcome.Refusal(req.Intent)
 	})
 	return dec, err
 }
 
+// commit returns once the edit is decided and this master's readers see the decision. A
+// rejection is in the Receipt, not in the error.
 func (a *author) commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	in := &intake{request: req, answer: make(chan authored, 1)}
 	gone := func(why error) (crm.Receipt, error) {
@@ -161,7 +153,7 @@ func (a *author) commit(ctx context.Context, req crm.Request) (crm.Receipt, erro
 	var why error
 	select {
 	case d := <-in.answer:
-		return in.done(d)
+		return a.finish(ctx, in, d)
 	case <-ctx.Done():
 		why = ctx.Err()
 	case <-a.stopped:
@@ -172,7 +164,7 @@ func (a *author) commit(ctx context.Context, req crm.Request) (crm.Receipt, erro
 	}
 	select {
 	case d := <-in.answer:
-		return in.done(d)
+		return a.finish(ctx, in, d)
 	default:
 		return in.receipt, &crm.Error{Code: crm.CodeTimeout, Op: req.Intent, Message: "the edit is on its way and will be decided", Err: why}
 	}
@@ -180,12 +172,35 @@ func (a *author) commit(ctx context.Context, req crm.Request) (crm.Receipt, erro
 
 var errStopped = errors.New("this master is stopping")
 
-func (in *intake) done(d authored) (crm.Receipt, error) {
+// finish waits until the decision is readable. It runs in the caller's goroutine, so the
+// author submits the next batch meanwhile.
+func (a *author) finish(ctx context.Context, in *intake, d authored) (crm.Receipt, error) {
 	if d.err != nil {
 		return crm.Receipt{}, d.err
 	}
 	in.receipt.Outcome = &d.outcome
+	if err := a.awaitReadable(ctx, d.outcome.Rev); err != nil && d.outcome.Stands() {
+		return in.receipt, &crm.Error{Code: crm.CodeTimeout, Op: in.request.Intent, Message: "the edit is saved, but cannot be read at this master yet; do not repeat it", Err: err}
+	}
 	return in.receipt, nil
+}
+
+// awaitReadable returns once rev is committed to this master's store.
+func (a *author) awaitReadable(ctx context.Context, rev crm.Rev) error {
+	for {
+		changed := a.m.ledger.changed()
+		if a.m.ledger.head() >= rev {
+			return nil
+		}
+		a.m.ledger.fsm.expedite()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-a.stopped:
+			return errStopped
+		}
+	}
 }
 
 // run decides batch after batch until ctx ends.
@@ -334,15 +349,12 @@ func (a *author) answer(ctx context.Context, b *batch, r session.Reply) {
 			in.fail(&crm.Error{Code: crm.CodeTimeout, Op: "edit", Message: "it is decided, but this master does not know how yet", Err: err})
 			continue
 		}
-		if outcomes[i].Code == crm.CodeDuplicateKey {
-			clear(a.numbers) // another master of the site may have given the number
-		}
 		in.answer <- authored{outcome: outcomes[i]}
 	}
 }
 
 // Await returns the outcome of this master's own Mutation once it is decided and
-// readers of this master see it.
+// readers of this master see it. A rejection is an outcome here: see [crm.Outcome.Err].
 func (m *Master) Await(ctx context.Context, seq crm.Seq) (o crm.Outcome, err error) {
 	err = m.waitFor(ctx, fmt.Sprintf("the outcome of edit %d", seq), func(tx *store.Tx) (bool, error) {
 		st, _, err := tx.Node(m.node)

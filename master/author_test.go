@@ -77,26 +77,77 @@ func TestAuthor_CallerThatLeavesIsTold(t *testing.T) {
 	})
 }
 
+// numberedOrders defines an entity with a series and returns a constructor of its creations.
+func numberedOrders(r *rig, m *rigMaster) func(number, code string) crm.Op {
+	r.commit(m, crm.MetadataOps(&crm.Entity{ID: 18, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeHeadOffice, Title: []string{"number"}, Fields: []*crm.Field{
+		{ID: 16, Name: "number", Label: "Number", Kind: crm.Text, Series: "ORD", Unique: true}, {ID: 17, Name: "code", Label: "Code", Kind: crm.Text, Unique: true}}})...)
+	return func(number, code string) crm.Op {
+		return crm.Op{Kind: crm.OpCreate, Entity: 18, Record: newID(), Cells: []crm.Input{{Field: 16, Value: crm.TextValue(number)}, {Field: 17, Value: crm.TextValue(code)}}}
+	}
+}
+
+// The masters share one series. It starts after imported numbers, skips those entered by
+// hand, loses none to a rejection and does not reuse that of a deleted record.
 func TestAuthor_NumbersDocuments(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
-		m := r.leader()
-		order := &crm.Entity{ID: 18, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeHeadOffice, Title: []string{"number"}, Fields: []*crm.Field{
-			{ID: 16, Name: "number", Label: "Number", Kind: crm.Text, Series: "ORD", Unique: true}, {ID: 17, Name: "memo", Label: "Memo", Kind: crm.Text}}}
-		r.commit(m, crm.MetadataOps(order)...)
-		r.awaitHead(m)
+	inRig(t, 3, func(t *testing.T, r *rig) {
+		leader, follower := r.leader(), r.follower()
+		order := numberedOrders(r, leader)
 		var got []string
-		for _, typed := range []string{"", "ORD-HQ-000002", "", ""} {
-			id := newID()
-			r.commit(m, crm.Op{Kind: crm.OpCreate, Entity: 18, Record: id, Cells: []crm.Input{{Field: 16, Value: crm.TextValue(typed)}}})
-			r.awaitHead(m)
+		create := func(m *rigMaster, ops ...crm.Op) {
+			r.awaitRev(m, leader.ledger.evaluated())
+			r.commit(m, ops...)
 			r.read(m, func(tx *store.Tx) error {
-				rec, err := tx.Record(18, id)
-				got = append(got, rec.Value(16).Str())
-				return err
+				for _, op := range ops {
+					rec, err := tx.Record(18, op.Record)
+					if err != nil {
+						return err
+					}
+					got = append(got, strings.TrimPrefix(rec.Value(16).Str(), "ORD-0000"))
+				}
+				return nil
 			})
 		}
-		if s := strings.Join(got, " "); s != "ORD-HQ-000001 ORD-HQ-000002 ORD-HQ-000003 ORD-HQ-000004" {
-			t.Errorf("numbers %s", s)
+		create(leader, order("ORD-000040", "taken"))
+		create(follower, order("", ""))
+		create(leader, order("ORD-000042", ""))
+		create(leader, order("", ""), order("", ""), order("ORD-000044", ""))
+		rejected, err := leader.author.commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{order("", "taken")}})
+		if err != nil || rejected.Outcome.Code != crm.CodeDuplicateKey {
+			t.Fatalf("outcome %+v, error %v; want a logged rejection", rejected.Outcome, err)
+		}
+		last := order("", "")
+		create(follower, last)
+		r.commit(follower, crm.Op{Kind: crm.OpDelete, Entity: 18, Record: last.Record, Seen: tokenAtHead(r, follower, last)})
+		create(leader, order("", ""))
+		if got, want := strings.Join(got, " "), "40 41 42 43 45 44 46 47"; got != want {
+			t.Errorf("numbers %s, want %s", got, want)
+		}
+	})
+}
+
+func tokenAtHead(r *rig, m *rigMaster, op crm.Op) (token crm.Token) {
+	r.read(m, func(tx *store.Tx) error {
+		rec, err := tx.Record(op.Entity, op.Record)
+		if err == nil {
+			token, err = tx.Token(rec)
+		}
+		return err
+	})
+	return token
+}
+
+// Disks take no virtual time, so any time that passes is a timer.
+func TestAuthor_ReadableWithoutDelay(t *testing.T) {
+	inRig(t, 1, func(t *testing.T, r *rig) {
+		m := r.leader()
+		start := time.Now()
+		for range 5 {
+			if rev := r.commit(m, createAccount(newID(), "Fjord AS", "north")); m.ledger.head() < rev {
+				t.Errorf("rev %d was acknowledged while readers see %d", rev, m.ledger.head())
+			}
+		}
+		if took := time.Since(start); took != 0 {
+			t.Errorf("five writes waited for %v", took)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -38,7 +39,7 @@ func (a *author) gather(b *batch, first *intake) {
 	room := session.Room
 	for in := first; in != nil; in = a.waiting() {
 		var err error
-		if in.request.Ops, err = a.give(in.request.Ops); err != nil {
+		if in.request.Ops, err = a.price(in.request.Ops); err != nil {
 			in.fail(err)
 			continue
 		}
@@ -63,6 +64,15 @@ func (a *author) gather(b *batch, first *intake) {
 		b.sub.Mutations = append(b.sub.Mutations, raw)
 		b.chain = crm.Chain(b.chain, raw)
 	}
+}
+
+// price fills in the prices that new lines leave empty.
+func (a *author) price(ops []crm.Op) ([]crm.Op, error) {
+	err := a.m.ledger.db().View(func(tx *store.Tx) (err error) {
+		ops, err = trade.Priced(tx, ops, crm.NewHLC(a.m.millis()))
+		return err
+	})
+	return ops, err
 }
 
 func (a *author) encode(b *batch, in *intake) []byte {

@@ -125,10 +125,7 @@ func (m *Master) outstanding(ops []crm.Op) (out []crm.Op, err error) {
 
 // establish has a request decided, unless what it makes is there.
 func (m *Master) establish(ctx context.Context, req crm.Request) error {
-	r, err := m.Commit(ctx, req)
-	if err == nil {
-		err = rejected(req.Intent, r.Outcome)
-	}
+	_, err := m.Commit(ctx, req)
 	if code := crm.CodeOf(err); code == crm.CodeExists || code == crm.CodeDuplicateKey {
 		return nil
 	}

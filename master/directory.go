@@ -30,6 +30,9 @@ type site struct {
 // env is what a decision on a Mutation of the member depends on besides records.
 func (w *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e crm.Env, err error) {
 	e = crm.Env{Rev: rev, HLC: hlc, Site: w.site, Home: w.home, Writable: w.writable, Admin: w.master}
+	if w.master {
+		e.LastNumber = func(of *crm.Entity, f *crm.Field) (int64, error) { return lastNumber(tx, of, f) }
+	}
 	e.Lineage, err = tx.Lineage()
 	e.Business, e.Matcher = rule.Business{}, match.Matcher{}
 	return e, err

@@ -220,6 +220,9 @@ func (f *FSM) put(dec crm.Decision) error {
 			return err
 		}
 	}
+	if err := putNumbers(f.tx, dec.Numbers); err != nil {
+		return err
+	}
 	if dec.Outcome.Kind == crm.Accepted {
 		return nil
 	}

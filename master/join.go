@@ -105,9 +105,6 @@ func (m *Master) join(ctx context.Context, ask *syncproto.Join) (*syncproto.Join
 	if err := plan.judge(*r.Outcome); err != nil {
 		return nil, err
 	}
-	if err := m.ledger.waitRev(ctx, r.Outcome.Rev); err != nil {
-		return nil, err
-	}
 	return m.joined(plan, ask)
 }
 
@@ -244,7 +241,7 @@ func (p joinPlan) judge(o crm.Outcome) error {
 	case o.Code == crm.CodeExists:
 		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: p.site, Message: "another replica of the site joined just now"}
 	}
-	return &crm.Error{Code: o.Code, Op: "join", Message: o.Message}
+	return o.Err("join")
 }
 
 // joined is the answer to a join that was decided.
@@ -329,11 +326,8 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 	if _, err := js.Encode(); err != nil {
 		return js, refusedBy(err)
 	}
-	r, err := m.Commit(ctx, m.tokenRequest(actor, site, role, js.Token, ttl))
-	if err != nil {
-		return js, err
-	}
-	return js, rejected("create token", r.Outcome)
+	_, err = m.Commit(ctx, m.tokenRequest(actor, site, role, js.Token, ttl))
+	return js, err
 }
 
 // mayJoin refuses a token that could only be refused later.
@@ -357,14 +351,6 @@ func (m *Master) tokenRequest(actor, site string, role auth.Role, t auth.JoinTok
 		{Field: crm.JoinTokenSite, Value: crm.TextValue(site)}, {Field: crm.JoinTokenRole, Value: crm.ChoiceValue(string(role))},
 		{Field: crm.JoinTokenUntil, Value: crm.InstantValue(m.now().Add(ttl))}, {Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("open")},
 	}}}}
-}
-
-// rejected returns the error for an outcome that is a rejection, else nil.
-func rejected(op string, o *crm.Outcome) error {
-	if o.Kind != crm.Rejected {
-		return nil
-	}
-	return &crm.Error{Code: o.Code, Op: op, Message: o.Message}
 }
 
 func clip(s string) string {

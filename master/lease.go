@@ -37,11 +37,8 @@ func (m *Master) tendLease(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: s.Facts.Record, Seen: s.Facts.Token,
+	_, err = m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "lease.sign", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: s.Facts.Record, Seen: s.Facts.Token,
 		Cells: []crm.Input{{Field: crm.NodeLease, Value: crm.TextValue(text)}}}}})
-	if err == nil {
-		err = rejected("sign lease", r.Outcome)
-	}
 	if err == nil {
 		m.lease = next
 	}

@@ -33,13 +33,14 @@ type fsm struct {
 	observe observer
 	work    chan struct{} // holds a token when something is uncommitted
 	hurry   chan struct{} // holds a token when somebody waits for a commit
+	urgent  chan struct{} // holds a token when a writer waits for a commit
 }
 
 func newFSM(cfg ledgerConfig, data *store.DB, watch *watchdog, fatal func(error)) (*fsm, error) {
 	o := cfg.Observe
 	core, err := loadFSM(FSMConfig{Level: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
 		Observe: FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
-	return &fsm{FSM: core, every: cfg.CommitEvery, observe: o, work: make(chan struct{}, 1), hurry: make(chan struct{}, 1)}, err
+	return &fsm{FSM: core, every: cfg.CommitEvery, observe: o, work: make(chan struct{}, 1), hurry: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}, err
 }
 
 // servers is the Raft configuration and the entry that made it.
@@ -134,11 +135,17 @@ func (f *fsm) rest(took time.Duration, decided crm.Rev) time.Duration {
 
 // settle returns when no batch has come for a while and the rest is over, at the
 // latest after every, or after the rest unless somebody waits. A commit holds up decisions, so back to back
-// they would take most of the time.
+// they would take most of the time. A writer that waits ends it at once, except in a flood.
 func (f *fsm) settle(ctx context.Context, rest time.Duration) {
 	late := time.After(max(f.every, rest))
+	urgent := f.urgent
+	if rest > f.every {
+		urgent = nil
+	}
 	select {
 	case <-time.After(min(rest, f.every)):
+	case <-urgent:
+		return
 	case <-ctx.Done():
 		return
 	}
@@ -146,6 +153,8 @@ func (f *fsm) settle(ctx context.Context, rest time.Duration) {
 		select {
 		case <-time.After(rest - f.every):
 		case <-f.hurry:
+			return
+		case <-f.urgent:
 			return
 		case <-ctx.Done():
 			return
@@ -155,6 +164,8 @@ func (f *fsm) settle(ctx context.Context, rest time.Duration) {
 		select {
 		case <-f.work:
 		case <-time.After(idle):
+			return
+		case <-f.urgent:
 			return
 		case <-late:
 			return
@@ -174,6 +185,15 @@ func (f *fsm) wait(ctx context.Context, what string, ok func(published) bool) er
 		}
 	}
 	return f.FSM.wait(ctx, what, ok)
+}
+
+// expedite asks for a commit without the usual wait for more entries. Writers still share
+// commits: those that arrive during one are decided together and share the next.
+func (f *fsm) expedite() {
+	select {
+	case f.urgent <- struct{}{}:
+	default:
+	}
 }
 
 // close commits. Raft must have stopped.

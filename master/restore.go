@@ -190,8 +190,8 @@ func (o Restoration) setBackup(tx *store.Tx, rev crm.Rev) error {
 	return session.SetBackup(tx, session.Covered{Rev: rev, Millis: o.Taken.UnixMilli()})
 }
 
-// metaLeap is the name of the blob that says how many numbers the last restore has
-// left out: 8 bytes, big-endian.
+// metaLeap is the name of the blob that says how many numbers all restores together
+// have skipped: 8 bytes, big-endian.
 const metaLeap = "leap"
 
 // leastLeap is how many numbers a restore leaves out at least.
@@ -218,23 +218,22 @@ func (o Restoration) leap(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
+	skipped, err := skippedNumbers(tx)
+	if err != nil {
+		return err
+	}
 	own.LastSeq += crm.Seq(n) * 1000
 	return errors.Join(tx.SetNode(own), tx.LeaveOut(crm.EntityNode, n), tx.LeaveOut(crm.EntityTerritory, n),
-		tx.SetMeta(metaLeap, binary.BigEndian.AppendUint64(nil, uint64(n))))
+		tx.SetMeta(metaLeap, binary.BigEndian.AppendUint64(nil, uint64(skipped+n))))
 }
 
-// leapt returns up to which Rev the data of before the last restore goes, and how
-// many numbers were left out then; 0, 0 if there was none.
-func leapt(tx *store.Tx) (fork crm.Rev, n int64, err error) {
-	l, err := tx.Lineage()
-	if err != nil || len(l.Forks) == 0 {
-		return 0, 0, err
-	}
+// skippedNumbers returns how many numbers restores have skipped; 0 if there was none.
+func skippedNumbers(tx *store.Tx) (int64, error) {
 	b, err := tx.Meta(metaLeap)
 	if err != nil || len(b) != 8 {
-		return 0, 0, err
+		return 0, err
 	}
-	return l.Forks[len(l.Forks)-1].Rev, int64(binary.BigEndian.Uint64(b)), nil
+	return int64(binary.BigEndian.Uint64(b)), nil
 }
 
 // retire decides, as the first Rev of the timeline, what is no longer so.

@@ -2,6 +2,7 @@ package master
 
 import (
 	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,5 +49,28 @@ func TestRestoration_RefusesANodeThatTheBackupDoesNotKnow(t *testing.T) {
 	}
 	if err := restore(1); err != nil {
 		t.Errorf("a master that the backup lists: %v", err)
+	}
+}
+
+// Each restore advances every series, also one that was not used since the restore before.
+func TestRestoration_SkipsDocumentNumbers(t *testing.T) {
+	db, err := store.Open(filepath.Join(t.TempDir(), "data.db"), store.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	now := time.Now()
+	err = db.Update(func(tx *store.Tx) error {
+		restore := func() error { return Restoration{Node: 1, Taken: now, Now: now}.leap(tx) }
+		err := errors.Join(putNumbers(tx, map[string]int64{"ORD": 7, "INV": 3}), restore(), putNumbers(tx, map[string]int64{"ORD": leastLeap + 9}), restore())
+		for series, want := range map[string]int64{"ORD": 2*leastLeap + 9, "INV": 2*leastLeap + 3, "NEW": 2 * leastLeap} {
+			if got, err := lastNumber(tx, &crm.Entity{ID: 18}, &crm.Field{Series: series}); got != want || err != nil {
+				t.Errorf("last number of %s is %d, %v; want %d", series, got, err, want)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

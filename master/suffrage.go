@@ -82,12 +82,9 @@ func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (ses
 
 // setChoice has a field of a node's record decided.
 func (m *Master) setChoice(ctx context.Context, verb, actor string, n session.NodeFacts, f crm.FieldID, value string) error {
-	r, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Seen: n.Token,
+	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Seen: n.Token,
 		Cells: []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}}}})
-	if err != nil {
-		return err
-	}
-	return rejected(verb+" node", r.Outcome)
+	return err
 }
 
 // awaitPeers returns once ok holds of Raft's configuration.

@@ -63,7 +63,7 @@ func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env En
 				return err
 			}
 			for _, req := range edits {
-				if err := decided(ctx, m, req); err != nil {
+				if _, err := m.Commit(ctx, req); err != nil {
 					return err
 				}
 			}
@@ -133,26 +133,6 @@ func erasing(ctx context.Context, m *master.Master, who string, env Env) (edits 
 		return err
 	})
 	return edits, err
-}
-
-// decided makes an edit and waits until it stands.
-func decided(ctx context.Context, m *master.Master, req crm.Request) error {
-	receipt, err := m.Commit(ctx, req)
-	if err != nil {
-		return err
-	}
-	o := receipt.Outcome
-	if o == nil {
-		done, err := m.Await(ctx, receipt.Seq)
-		if err != nil {
-			return err
-		}
-		o = &done
-	}
-	if !o.Stands() {
-		return &crm.Error{Code: o.Code, Op: req.Intent, Message: o.Message}
-	}
-	return nil
 }
 
 // A deaf listener hears nobody.

@@ -170,9 +170,9 @@ func (n *Node) sealAnew(ctx context.Context, read func(*store.Reader) ([]*crm.Re
 // commitAnew makes the edit, and returns how many ops were refused. Then they are tried in smaller
 // parts: one record that breaks a rule must not keep the others under old keys.
 func (n *Node) commitAnew(ctx context.Context, ops []crm.Op) (refused int, err error) {
-	receipt, err := n.bare().Commit(ctx, crm.Request{Actor: "cluster", Intent: crm.IntentSealAnew, Ops: ops})
+	_, err = n.bare().Commit(ctx, crm.Request{Actor: "cluster", Intent: crm.IntentSealAnew, Ops: ops})
 	switch code := crm.CodeOf(err); {
-	case err == nil && (receipt.Outcome == nil || receipt.Outcome.Stands()):
+	case err == nil:
 		return 0, nil
 	case code == crm.CodeUnavailable || code == crm.CodeNoLeader || code == crm.CodeTimeout || code == crm.CodeStale:
 		return 0, err

@@ -77,7 +77,7 @@ func (q *commits) withdraw(c *commit) bool {
 // The error is a *crm.Error with the code of the rule that the edit breaks,
 // judged as the master will, on what this node knows; disk_full or another code
 // of the store; too_large over crm.MaxMutation; or unavailable while the node
-// has no data yet. After any error nothing was taken, but for unsynced, where the
+// has no data yet, or if ctx ends before the edit is taken. After any error nothing was taken, but for unsynced, where the
 // disk has not said whether it keeps the edit: readers see it, and a crash may
 // take it back until a later edit is acknowledged. A document number left empty in
 // a creation is given here, from the site's series.
@@ -97,7 +97,7 @@ func (r *Replica) commit(ctx context.Context, c *commit) (crm.Receipt, error) {
 		r.lead(c)
 	case <-ctx.Done():
 		if r.commits.withdraw(c) {
-			return crm.Receipt{}, ctx.Err()
+			return crm.Receipt{}, &crm.Error{Code: crm.CodeUnavailable, Op: c.req.Intent, Message: "nothing was changed", Err: ctx.Err()}
 		}
 		<-c.done
 	}
@@ -243,7 +243,7 @@ func (w *writer) judge(req crm.Request) (j judged, refusal, failure error) {
 		refusal, failure = failed(err)
 		return j, refusal, failure
 	}
-	return judged{m, encoded, dec}, refused(m, dec.Outcome), nil
+	return judged{m, encoded, dec}, dec.Outcome.Refusal(m.Intent), nil
 }
 
 // take returns what is wrong with the request, as judge does, or keeps it.
@@ -264,7 +264,7 @@ func (w *writer) take(c *commit) (refusal, failure error) {
 		if dec, err = w.decide(m); err != nil {
 			return nil, err
 		}
-		if err := refused(m, dec.Outcome); err != nil {
+		if err := dec.Outcome.Refusal(m.Intent); err != nil {
 			return nil, fmt.Errorf("with its number: %w", err)
 		}
 		encoded = crm.AppendMutation(encoded[:0], m)
@@ -314,14 +314,5 @@ func (w *writer) keep(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decisi
 		w.changed = append(w.changed, crm.Change{Entity: rec.Entity, Record: rec.ID, Rev: crm.Pending, Deleted: rec.Deleted})
 	}
 	c.receipt = crm.Receipt{Node: m.Node, Seq: m.Seq}
-	return nil
-}
-
-// refused returns the error for an edit that the master would reject, or whose
-// move it would park, if it knew no more than this node.
-func refused(m *crm.Mutation, o crm.Outcome) error {
-	if o.Kind == crm.Rejected || o.Kind == crm.Parked && o.Code == crm.CodeTransition {
-		return &crm.Error{Code: o.Code, Op: m.Intent, Message: o.Message}
-	}
 	return nil
 }

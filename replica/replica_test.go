@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -433,7 +434,9 @@ func TestCommit_WithdrawnBeforeItsTurn(t *testing.T) {
 		}()
 		synctest.Wait()
 		cancel()
-		b.want((<-got).Error(), context.Canceled.Error())
+		if err := <-got; crm.CodeOf(err) != crm.CodeUnavailable || !errors.Is(err, context.Canceled) {
+			t.Errorf("error %v, want unavailable because the context was canceled", err)
+		}
 		b.commits.turn <- struct{}{}
 		b.commit(account("here", text(accTerritory, "north")))
 		b.want(b.field("gone", accName), "-")

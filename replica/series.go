@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -82,7 +81,7 @@ func (w *writer) next(e *crm.Entity, f *crm.Field) (crm.Value, error) {
 		n, err = w.seed(e, f, series)
 	}
 	for ; err == nil; n, err = w.j.NextInSeries(series) {
-		v := crm.TextValue(fmt.Sprintf("%s-%06d", series, n))
+		v := crm.DocumentNumber(series, n)
 		_, taken, err := w.view.Lookup(e, f, v)
 		if err != nil || !taken {
 			return v, err

@@ -20,7 +20,6 @@ const patience = 5 * time.Second
 type Masters interface {
 	Read(context.Context, crm.Demand, func(*store.Reader) error) (crm.Freshness, error)
 	Commit(context.Context, crm.Request) (crm.Receipt, error)
-	Await(context.Context, crm.Seq) (crm.Outcome, error)
 	TransferLeader(ctx context.Context, node string) error
 	Mark(context.Context)
 }
@@ -227,13 +226,7 @@ func (r *Runner) store(ctx context.Context, s *State, actor string, p Progress) 
 
 // commit returns once the edit is decided and can be read here.
 func (r *Runner) commit(ctx context.Context, req crm.Request) error {
-	receipt, err := r.Masters.Commit(ctx, req)
-	if err == nil {
-		var o crm.Outcome
-		if o, err = r.Masters.Await(ctx, receipt.Seq); err == nil && o.Kind == crm.Rejected {
-			err = &crm.Error{Code: o.Code, Op: req.Intent, Message: o.Message}
-		}
-	}
+	_, err := r.Masters.Commit(ctx, req)
 	if err != nil && crm.CodeOf(err) == crm.CodeGuard {
 		return refusal(CodeBusy, "somebody else has just begun or changed a rollout: see `tradepost placement history`")
 	}

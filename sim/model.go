@@ -2,6 +2,7 @@ package sim
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,9 +19,10 @@ import (
 type model struct {
 	*Timeline
 	*shelf
-	nodes map[crm.NodeID]*modelNode
-	level uint64                   // that the log has activated
-	edits map[crm.ChainHash]EditID // by the hash that they left in their node's chain, in any timeline
+	nodes   map[crm.NodeID]*modelNode
+	level   uint64                   // that the log has activated
+	edits   map[crm.ChainHash]EditID // by the hash that they left in their node's chain, in any timeline
+	numbers map[string]int64         // by series, the last document number that the masters issued
 }
 
 // A modelNode is what is known of a node.
@@ -64,7 +66,7 @@ type Ruling struct {
 }
 
 func newModel(t *Timeline, records iter.Seq[*crm.Record]) *model {
-	return &model{Timeline: t, shelf: shelve(records), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}}
+	return &model{Timeline: t, shelf: shelve(records), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}, numbers: map[string]int64{}}
 }
 
 // restored has m go on in another timeline, which begins where m stands, at the
@@ -174,7 +176,9 @@ func (p pushed) decide(v crm.View, env crm.Env) (crm.Decision, error) {
 // next decides the Mutation that follows.
 func (m *model) next(at time.Duration, index uint64, n *modelNode, who *member, mut pushed, received, offset int64) crm.Outcome {
 	env := crm.Env{Rev: m.Head() + 1, HLC: effective(mut.HLC, offset, received, n.hlc), Site: who.site, Home: who.home, Admin: who.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: match.Matcher{}}
-	if !env.Admin {
+	if env.Admin {
+		env.LastNumber = func(_ *crm.Entity, f *crm.Field) (int64, error) { return m.numbers[f.Series], nil }
+	} else {
 		env.Writable = who.holds
 	}
 	dec, err := mut.decide(m.shelf, env)
@@ -184,6 +188,7 @@ func (m *model) next(at time.Duration, index uint64, n *modelNode, who *member, 
 	for _, r := range dec.Writes {
 		m.shelf.put(r)
 	}
+	maps.Copy(m.numbers, dec.Numbers)
 	for _, r := range dec.Refused {
 		m.shelf.refused[r.Record] = r.Attention
 	}

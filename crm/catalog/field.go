@@ -113,7 +113,7 @@ func scale(digits uint8) edit { return func(f *crm.Field) { f.Scale = digits } }
 
 func byDefault(value string) edit { return func(f *crm.Field) { f.Default = value } }
 
-// series numbers documents per site. Only the creation may set the number.
+// series numbers documents. Only the creation may set the number.
 func series(name string) edit {
 	return func(f *crm.Field) { f.Series, f.Unique, f.Immut, f.Search = name, true, true, true }
 }
