@@ -19,10 +19,12 @@ const module = "github.com/tradepost-crm/tradepost/"
 // earlier lines; packages that share a line are strangers to each other.
 var layers = [][]string{
 	{"crm", "crm/decimal", "crm/clock", "meter", "monitor", "contactfile", "leak", "checkup", "packaging", "wan", "web", "test/testport"},
-	{"access", "discovery", "tracing", "insider", "seal", "egress", "placement", "crm/query", "crm/catalog", "crm/trade", "crm/match", "syncproto", "autopilot", "upgrade", "support"},
+	{"client/api", "access", "discovery", "tracing", "insider", "seal", "egress", "placement", "crm/query", "crm/catalog", "crm/trade", "crm/match", "syncproto", "autopilot", "upgrade", "support"},
 	{"crm/report", "crm/sales", "crm/rule", "crm/design", "crm/sample", "privacy", "placement/orlib", "probe", "planfile", "mail", "mail/mailtest"},
 	{"store", "auth", "gossip", "audit", "vault", "backup"},
 	{"session", "datafile", "keyring", "rollout"},
+	{"app"},
+	{"app/records", "app/reports"},
 	{"replica", "master", "jobs", "signin", "reportfile"},
 	{"httpapi", "wansim"}, // replica and master can never import wansim
 	{"node"},

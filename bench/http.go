@@ -10,10 +10,15 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -26,7 +31,7 @@ func (k *desk) pointOverHTTP(ctx context.Context) (err error) {
 	if !k.wants(opPointHTTP) {
 		return nil
 	}
-	api, err := httpapi.New(httpapi.Config{Node: k.branch, Role: "replica", Registry: prometheus.NewRegistry(),
+	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Role: "replica", Registry: prometheus.NewRegistry(),
 		Authenticate: func(string) (string, error) { return "bench", nil },
 		Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
 	if err != nil {
@@ -167,4 +172,9 @@ func (c *rawClient) header() (length int, err error) {
 			}
 		}
 	}
+}
+
+// app returns the application layer of the branch. log may be nil.
+func (k *desk) app(log *audit.Log) *app.App {
+	return app.New(app.Config{Node: k.branch, Audit: log, Validators: slices.Concat(records.Validators(), reports.Validators())})
 }

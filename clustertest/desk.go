@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
@@ -16,7 +17,7 @@ func saveView(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	done, err := client.SaveView(ctx, httpapi.ViewText{Entity: args[1], Name: args[2], Filter: strings.Join(args[3:], " "), Shared: true}, 0)
+	done, err := client.SaveView(ctx, api.View{Entity: args[1], Name: args[2], Filter: strings.Join(args[3:], " "), Shared: true}, 0)
 	if err == nil {
 		w.printf("saved %s", done.Saved)
 	}
@@ -33,7 +34,7 @@ func mass(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(views, func(v httpapi.ViewText) bool { return v.Name == args[2] })
+	i := slices.IndexFunc(views, func(v api.View) bool { return v.Name == args[2] })
 	if i < 0 {
 		return fmt.Errorf("%s has no view %q", args[0], args[2])
 	}

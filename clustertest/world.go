@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/devcluster"
 	"github.com/tradepost-crm/tradepost/httpapi"
@@ -145,7 +146,7 @@ func (w *world) node(ctx context.Context, name string) (*devcluster.Member, erro
 	return w.c.Member(name)
 }
 
-func (w *world) api(ctx context.Context, name string) (httpapi.Node, error) {
+func (w *world) api(ctx context.Context, name string) (app.Node, error) {
 	m, err := w.node(ctx, name)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -205,7 +206,7 @@ func (r *runner) refused(ctx context.Context, s *step, why error) error {
 func ofOneRow(code crm.Code) bool {
 	switch code {
 	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeForbidden, crm.CodeNoLeader, crm.CodeStale, crm.CodeDiskFull, crm.CodeUnsynced,
-		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseOver, crm.CodeLeaseLocked:
+		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseOver, crm.CodeLeaseLocked, audit.CodeUnavailable:
 		return false
 	}
 	return true

@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Node is what an import needs of a replica or a master; httpapi.Node says what
+// A Node is what an import needs of a replica or a master; app.Node says what
 // its methods promise.
 type Node interface {
 	Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error)

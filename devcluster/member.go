@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
@@ -200,7 +200,7 @@ func (m *Member) Node() (*node.Node, error) {
 }
 
 // API returns what the node's HTTP server answers from.
-func (m *Member) API() (httpapi.Node, error) {
+func (m *Member) API() (app.Node, error) {
 	n, err := m.Node()
 	if err != nil {
 		return nil, err

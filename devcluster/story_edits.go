@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -176,7 +177,7 @@ func (s *story) figures(ctx context.Context, when string) error {
 	if err != nil {
 		return err
 	}
-	report, _, err := client.Report(ctx, httpapi.Summary{
+	report, _, err := client.Report(ctx, api.Summary{
 		Entity: "order_line", Measure: "count as lines, sum(quantity*unit_price) as revenue",
 		Filter: fmt.Sprintf("order.region == %q", storyRegion),
 	})

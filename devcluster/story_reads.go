@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -39,7 +40,7 @@ func (s *story) kinds() []read {
 			return err
 		}},
 		{"a report", func(ctx context.Context, c *httpapi.Client) error {
-			_, _, err := c.Report(ctx, httpapi.Summary{Entity: "order", Group: "status", Measure: "count"})
+			_, _, err := c.Report(ctx, api.Summary{Entity: "order", Group: "status", Measure: "count"})
 			return err
 		}},
 	}

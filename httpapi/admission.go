@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/store"
@@ -15,8 +15,8 @@ func (s *Server) personIn(r *http.Request, actor, entity string) (id crm.RecordI
 	if id, err = pathID(r); err != nil {
 		return id, to, err
 	}
-	_, err = s.readAs(r.Context(), actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		e, rec, err := liveRecord(rd, entity, id)
+	_, err = s.readAs(r.Context(), actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+		e, rec, err := app.LiveRecord(rd, entity, id)
 		if err == nil {
 			id, to = rec.ID, addresseeOf(e, rec)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -87,7 +88,7 @@ func (a *agenda) of(user, queue string) error {
 		}
 		rec, err := a.find(who.entity, who.key, who.text)
 		if err != nil {
-			return under(who.param, err)
+			return app.InParam(who.param, err)
 		}
 		a.whose = append(a.whose, who.link+" == "+query.Literal(crm.TextValue(rec.ID.String())))
 		if f := a.rd.Schema().Entity(who.entity).Field("time_zone"); f != nil && !rec.Value(f.ID).IsNull() {
@@ -100,7 +101,7 @@ func (a *agenda) of(user, queue string) error {
 }
 
 func (a *agenda) find(entity, key, text string) (*crm.Record, error) {
-	e, err := entityOf(a.rd.Schema(), entity)
+	e, err := app.EntityOf(a.rd.Schema(), entity)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -19,7 +20,7 @@ func (s *Server) annex(w http.ResponseWriter, r *http.Request, caller Caller) er
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		_, rec, err := liveRecord(rd, r.PathValue("entity"), id)
+		_, rec, err := app.LiveRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return 1, err
 		}

@@ -36,10 +36,10 @@ func (s *Server) portal(w http.ResponseWriter, r *http.Request, _ Caller) error 
 
 // file answers with a file of the browser app, or with the page where there is none of that name.
 func (s *Server) file(w http.ResponseWriter, r *http.Request, name, page string) error {
-	b, err := fs.ReadFile(s.cfg.App, name)
+	b, err := fs.ReadFile(s.cfg.Web, name)
 	if err != nil && filepath.Ext(name) == "" {
 		name = page
-		b, err = fs.ReadFile(s.cfg.App, name)
+		b, err = fs.ReadFile(s.cfg.Web, name)
 	}
 	switch own := s.serving.own.Load(); {
 	case name == page && !own.Serves(discovery.Application):
@@ -58,7 +58,7 @@ func (s *Server) file(w http.ResponseWriter, r *http.Request, name, page string)
 	}
 	w.Header().Set("Cache-Control", kept)
 	w.Header().Set("Content-Type", cmp.Or(mime.TypeByExtension(filepath.Ext(name)), "application/octet-stream"))
-	if small, err := fs.ReadFile(s.cfg.App, name+".br"); err == nil {
+	if small, err := fs.ReadFile(s.cfg.Web, name+".br"); err == nil {
 		w.Header().Set("Vary", "Accept-Encoding")
 		if takesBrotli(r.Header) {
 			w.Header().Set("Content-Encoding", "br")

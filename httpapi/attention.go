@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -118,7 +119,7 @@ func attentionList(schema *crm.Schema, q params) (query.List, error) {
 	if text := q.text("record"); text != "" {
 		id, err := crm.ParseRecordID(text)
 		if err != nil {
-			return l, invalid("record", "%s", err.Error())
+			return l, app.Invalid("record", "%s", err.Error())
 		}
 		conditions = append(conditions, `record == "`+id.String()+`"`)
 	}
@@ -143,7 +144,7 @@ func (s *Server) getAttention(w http.ResponseWriter, r *http.Request, caller Cal
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "point", func(rd *store.Reader, p *page) (int, error) {
-		_, rec, err := liveRecord(rd, "attention", id)
+		_, rec, err := app.LiveRecord(rd, "attention", id)
 		if err != nil {
 			return 1, err
 		}
@@ -270,19 +271,15 @@ func (s *Server) resolve(w http.ResponseWriter, r *http.Request, caller Caller) 
 	}
 	var fields map[string]json.RawMessage
 	if raw != nil && (json.Unmarshal(raw, &fields) != nil || take != "apply") {
-		return invalid("fields", "with apply, an object of fields and their values")
+		return app.Invalid("fields", "with apply, an object of fields and their values")
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-		e, rec, err := liveRecord(rd, "attention", id)
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
+		e, rec, err := app.LiveRecord(rd, "attention", id)
 		if err != nil {
 			return err
 		}
 		return fillResolution(rd, e, rec, take, fields, ed)
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }
 
 func fillResolution(rd *store.Reader, e *crm.Entity, rec *crm.Record, take string, fields map[string]json.RawMessage, ed *edit) error {
@@ -302,7 +299,7 @@ func fillResolution(rd *store.Reader, e *crm.Entity, rec *crm.Record, take strin
 			err = applyAgain(rd, a, ed)
 		}
 	default:
-		err = invalid("take", "%q is not one of: %s", short(take), strings.Join(a.Takes, ", "))
+		err = app.Invalid("take", "%q is not one of: %s", app.Truncate(take), strings.Join(a.Takes, ", "))
 	}
 	if err != nil {
 		return err
@@ -323,9 +320,9 @@ func fillResolution(rd *store.Reader, e *crm.Entity, rec *crm.Record, take strin
 func takeLost(rd *store.Reader, a Attention, ed *edit) error {
 	id, err := crm.ParseRecordID(a.Record)
 	if err != nil || a.Lost == nil || a.Field == "" {
-		return invalid("take", "there is no single value to take; take one of: %s", strings.Join(a.Takes, ", "))
+		return app.Invalid("take", "there is no single value to take; take one of: %s", strings.Join(a.Takes, ", "))
 	}
-	e, rec, err := liveRecord(rd, a.Entity, id)
+	e, rec, err := app.LiveRecord(rd, a.Entity, id)
 	if err != nil {
 		return err
 	}
@@ -349,7 +346,7 @@ func (a *Attention) amend(fields map[string]json.RawMessage) error {
 	}
 	i := slices.IndexFunc(a.Ops, func(op crm.OpText) bool { return op.Record == a.Record && (op.Op == "create" || op.Op == "patch") })
 	if i < 0 {
-		return invalid("fields", "the refused edit sets no fields of %s %s; apply it as it is", a.Entity, a.Record)
+		return app.Invalid("fields", "the refused edit sets no fields of %s %s; apply it as it is", a.Entity, a.Record)
 	}
 	if a.Ops[i].Fields == nil {
 		a.Ops[i].Fields = map[string]json.RawMessage{}
@@ -369,7 +366,7 @@ func applyAgain(rd *store.Reader, a Attention, ed *edit) error {
 		return err
 	}
 	if len(ops) == 0 {
-		return invalid("take", "there is no edit to apply; take one of: %s", strings.Join(a.Takes, ", "))
+		return app.Invalid("take", "there is no edit to apply; take one of: %s", strings.Join(a.Takes, ", "))
 	}
 	for i := range ops {
 		e := rd.Schema().EntityByID(ops[i].Entity)

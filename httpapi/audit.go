@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -58,7 +59,7 @@ func kindOf(e *audit.Entry) string {
 		return ""
 	case strings.HasPrefix(e.Action, "reveal."):
 		return "reveal"
-	case e.Way == "":
+	case path == "": // a channel, not a route: the entry is that of app.Write
 		return "edit"
 	case taking[path]:
 		return "export"
@@ -103,13 +104,13 @@ func (s *Server) audited(r *http.Request, rd *store.Reader, more ...string) (q a
 	q = audit.Query{Actor: p.text("actor"), Entity: p.text("entity"), Action: p.text("action"), Outcome: p.text("outcome")}
 	if text := p.text("record"); text != "" {
 		if q.Record, err = crm.ParseRecordID(text); err != nil {
-			return q, p, invalid("record", "%s", err.Error())
+			return q, p, app.Invalid("record", "%s", err.Error())
 		}
 	}
 	for name, into := range map[string]*time.Time{"since": &q.From, "until": &q.To} {
 		if text := p.text(name); text != "" {
 			if *into, err = time.Parse(time.RFC3339, text); err != nil {
-				return q, p, invalid(name, "%q is no time, such as 2026-03-02T15:04:05Z", short(text))
+				return q, p, app.Invalid(name, "%q is no time, such as 2026-03-02T15:04:05Z", app.Truncate(text))
 			}
 		}
 	}
@@ -179,7 +180,7 @@ func (s *Server) exportAudit(w http.ResponseWriter, r *http.Request, caller Call
 	if _, err := s.read(r, caller.Actor, func(rd *store.Reader) (err error) { q, _, err = s.audited(r, rd); return err }); err != nil {
 		return err
 	}
-	if err := caller.Himself(s.now()); err != nil {
+	if err := caller.RequireRecentLogin(s.now()); err != nil {
 		return err
 	}
 	if kind := r.URL.Query().Get("kind"); kind != "" {

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -99,16 +100,16 @@ func newBinFilter(rd *store.Reader, q params) (binFilter, error) {
 	b := binFilter{rd: rd, by: q.text("by")}
 	if q.text("entity") == "" {
 		if q.text("filter") != "" {
-			return b, invalid("filter", "a filter needs an entity, whose fields it names")
+			return b, app.Invalid("filter", "a filter needs an entity, whose fields it names")
 		}
 		return b, nil
 	}
 	var err error
-	if b.only, err = entityOf(rd.Schema(), q.text("entity")); err != nil {
+	if b.only, err = app.EntityOf(rd.Schema(), q.text("entity")); err != nil {
 		return b, err
 	}
 	if b.where, err = query.Parse(rd.Schema(), b.only, q.text("filter")); err != nil {
-		return b, under("filter", err)
+		return b, app.InParam("filter", err)
 	}
 	return b, nil
 }
@@ -208,7 +209,7 @@ func parsePlace(text string) (*store.Place, error) {
 		p.ID, err = crm.ParseRecordID(id)
 	}
 	if err != nil {
-		return nil, invalid("cursor", "this cursor is not of this list; start from the first page")
+		return nil, app.Invalid("cursor", "this cursor is not of this list; start from the first page")
 	}
 	return &p, nil
 }

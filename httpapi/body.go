@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/autopilot"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -41,22 +42,22 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("more than %d bytes", MaxBody)}
 		}
-		return nil, invalid("body", "could not be read to its end: %v", err)
+		return nil, app.Invalid("body", "could not be read to its end: %v", err)
 	}
 	return parseObject(body)
 }
 
 func parseObject(body []byte) ([]member, error) {
 	if !utf8.Valid(body) {
-		return nil, invalid("body", "not UTF-8")
+		return nil, app.Invalid("body", "not UTF-8")
 	}
 	if !json.Valid(body) {
-		return nil, invalid("body", "not one JSON value: %v", json.Unmarshal(body, new(json.RawMessage)))
+		return nil, app.Invalid("body", "not one JSON value: %v", json.Unmarshal(body, new(json.RawMessage)))
 	}
 	w := walker{text: body}
 	w.space()
 	if body[w.at] != '{' {
-		return nil, invalid("body", "want a JSON object")
+		return nil, app.Invalid("body", "want a JSON object")
 	}
 	return w.object(1)
 }
@@ -64,7 +65,7 @@ func parseObject(body []byte) ([]member, error) {
 // members reads a part of a body that was read by readObject.
 func members(item string, raw json.RawMessage) ([]member, error) {
 	if len(raw) == 0 || raw[0] != '{' {
-		return nil, invalid(item, "want a JSON object")
+		return nil, app.Invalid(item, "want a JSON object")
 	}
 	w := walker{text: raw}
 	return w.object(1)
@@ -85,7 +86,7 @@ func (w *walker) space() {
 
 func (w *walker) object(depth int) ([]member, error) {
 	if depth > MaxDepth {
-		return nil, invalid("body", "objects and lists are nested more than %d deep", MaxDepth)
+		return nil, app.Invalid("body", "objects and lists are nested more than %d deep", MaxDepth)
 	}
 	var out []member
 	seen := map[string]bool{}
@@ -100,7 +101,7 @@ func (w *walker) object(depth int) ([]member, error) {
 			return nil, err
 		}
 		if folded := strings.ToLower(name); seen[folded] {
-			return nil, invalid(name, "named twice in one object")
+			return nil, app.Invalid(name, "named twice in one object")
 		} else {
 			seen[folded] = true
 		}
@@ -122,7 +123,7 @@ func (w *walker) object(depth int) ([]member, error) {
 
 func (w *walker) list(depth int) error {
 	if depth > MaxDepth {
-		return invalid("body", "objects and lists are nested more than %d deep", MaxDepth)
+		return app.Invalid("body", "objects and lists are nested more than %d deep", MaxDepth)
 	}
 	for w.at++; ; w.at++ { // past [ or ,
 		w.space()
@@ -172,7 +173,7 @@ func (w *walker) string() (string, error) {
 		return string(quoted[1 : len(quoted)-1]), nil
 	}
 	if halfSurrogate(quoted) {
-		return "", invalid("body", "half a surrogate pair in %.60s", quoted)
+		return "", app.Invalid("body", "half a surrogate pair in %.60s", quoted)
 	}
 	var s string
 	err := json.Unmarshal(quoted, &s)
@@ -220,7 +221,7 @@ func (s shape) fill(in []member) error {
 			continue
 		}
 		if json.Unmarshal(m.raw, into) != nil || string(m.raw) == "null" {
-			return invalid(m.name, "want %s", wanted(into))
+			return app.Invalid(m.name, "want %s", wanted(into))
 		}
 	}
 	return nil

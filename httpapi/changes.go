@@ -37,9 +37,9 @@ func (s *Server) changes(w http.ResponseWriter, r *http.Request, caller Caller) 
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	feed := s.cfg.Node.Subscribe(ctx) // before the mark is read, so that nothing falls between
+	feed := s.cfg.App.Subscribe(ctx) // before the mark is read, so that nothing falls between
 	st := &stream{server: s, actor: caller.Actor, still: caller.still, w: w, control: http.NewResponseController(w)}
-	f, err := s.readAs(ctx, caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
+	f, err := s.readAs(ctx, caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		st.schema = rd.Schema()
 		st.only, err = onlyEntities(st.schema, q.text("entity"))
 		return err
@@ -153,7 +153,7 @@ func (st *stream) fate(ctx context.Context, c crm.Change) (fate store.Fate, err 
 	if !access.Asks(st.actor) {
 		return store.Seen, nil
 	}
-	_, err = st.server.readAs(ctx, st.actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err = st.server.readAs(ctx, st.actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		fate, err = rd.Fate(c.Entity, c.Record)
 		return err
 	})
@@ -163,7 +163,7 @@ func (st *stream) fate(ctx context.Context, c crm.Change) (fate store.Fate, err 
 // entity returns the entity's name, from a newer schema if need be.
 func (st *stream) entity(ctx context.Context, id crm.EntityID) string {
 	if st.schema.EntityByID(id) == nil {
-		_, err := st.server.readAs(ctx, st.actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+		_, err := st.server.readAs(ctx, st.actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 			st.schema = rd.Schema()
 			return nil
 		})

@@ -13,6 +13,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/seal"
 )
@@ -120,7 +122,7 @@ func (f Fields) check() error {
 			texts, ok = []string{text}, true
 		}
 		if ok && slices.ContainsFunc(texts, func(s string) bool { return !utf8.ValidString(s) }) {
-			return invalid(name, "the text is not UTF-8; save the file as UTF-8")
+			return app.Invalid(name, "the text is not UTF-8; save the file as UTF-8")
 		}
 	}
 	return nil
@@ -282,22 +284,10 @@ func items[T any](ctx context.Context, c *Client, q request) ([]T, error) {
 	return out.Items, err
 }
 
-// A Summary says what a report computes; see package report for the texts.
-type Summary struct {
-	Demand                               crm.Demand
-	Entity, Group, Measure, Filter, Sort string
-	Limit                                int  // rows; 0: all that the server allows
-	Titles                               bool // show links with the title of their target
-
-	Currency string // show amounts in it, "own" for the organisation's; "": each in its own
-	RateDate string // path to the day whose exchange rate counts; "": the usual one
-	Period   string // time that it is about, as "close_date:this_month"; "": all
-}
-
 // Report runs a report and says what it was read from.
-func (c *Client) Report(ctx context.Context, s Summary) (ReportText, crm.Freshness, error) {
+func (c *Client) Report(ctx context.Context, s api.Summary) (ReportText, crm.Freshness, error) {
 	var out ReportText
-	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("reports"), query: s.query(), header: Asked{Demand: s.Demand}.header()}, &out)
+	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("reports"), query: summaryQuery(s), header: Asked{Demand: s.Demand}.header()}, &out)
 	return out, parseFreshness(h), err
 }
 

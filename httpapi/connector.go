@@ -44,7 +44,7 @@ var whyRefused = map[access.Refusal]string{
 // connector finds the one that has the token with a hash, and judges whether it is served.
 func (s *Server) connector(ctx context.Context, hash, addr string) (found bool, actor string, err error) {
 	var c access.Connector
-	_, err = s.readAs(ctx, "sign-in", access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err = s.readAs(ctx, "sign-in", crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		e := rd.Schema().EntityByID(crm.EntityConnector)
 		for _, f := range []crm.FieldID{crm.ConnectorToken, crm.ConnectorOldToken} {
 			for rec, err := range rd.Having(e, e.FieldByID(f), crm.TextValue(hash)) {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 	"github.com/tradepost-crm/tradepost/store"
@@ -33,7 +34,7 @@ func (s *Server) resembling(w http.ResponseWriter, r *http.Request, caller Calle
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "search", func(rd *store.Reader, p *page) (int, error) {
-		_, lead, err := liveRecord(rd, "lead", id)
+		_, lead, err := app.LiveRecord(rd, "lead", id)
 		if err != nil {
 			return 0, err
 		}
@@ -59,7 +60,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request, caller Caller) 
 	if err != nil {
 		return err
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
 		c, err := conversionOf(rd, id, asked)
 		if err != nil {
 			return err
@@ -69,10 +70,6 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request, caller Caller) 
 		}
 		return ed.convert(rd, c)
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }
 
 // fieldsOfNew reads the member of a body that has fields of a new record of the entity, if it is there.
@@ -84,20 +81,20 @@ func fieldsOfNew(schema *crm.Schema, item, entity string, raw json.RawMessage) (
 	if err != nil {
 		return nil, err
 	}
-	e, err := entityOf(schema, entity)
+	e, err := app.EntityOf(schema, entity)
 	if err != nil {
 		return nil, err
 	}
 	out, err := inputs(e, in)
 	if err != nil {
-		return nil, under(item, err)
+		return nil, app.InParam(item, err)
 	}
 	return out, nil
 }
 
 // conversionOf reads the lead and the records that were chosen.
 func conversionOf(rd *store.Reader, id crm.RecordID, asked ConversionText) (*sales.Conversion, error) {
-	e, lead, err := liveRecord(rd, "lead", id)
+	e, lead, err := app.LiveRecord(rd, "lead", id)
 	if err != nil {
 		return nil, err
 	}
@@ -162,9 +159,9 @@ func chosen(rd *store.Reader, entity, text string) (*crm.Record, error) {
 	}
 	id, err := crm.ParseRecordID(text)
 	if err != nil {
-		return nil, invalid(entity, `%q is neither a record id nor "new"`, short(text))
+		return nil, app.Invalid(entity, `%q is neither a record id nor "new"`, app.Truncate(text))
 	}
-	_, rec, err := liveRecord(rd, entity, id)
+	_, rec, err := app.LiveRecord(rd, entity, id)
 	return rec, err
 }
 

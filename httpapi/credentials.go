@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/signin"
@@ -38,7 +39,7 @@ func (s *Server) listCredentials(w http.ResponseWriter, r *http.Request, c Calle
 func (s *Server) himself(c Caller) (auth.Session, crm.RecordID, error) {
 	x, user, err := s.session(c)
 	if err == nil {
-		err = c.Fresh(s.now())
+		err = c.RequireRecentSession(s.now())
 	}
 	if err == nil && c.owes == signin.OwesConfirm { // who has the password alone must not add a telephone of his own
 		err = c.owes.Err()
@@ -68,7 +69,7 @@ func (s *Server) beginCredential(w http.ResponseWriter, r *http.Request, c Calle
 			made, err = pictured(totp, c.Actor)
 		}
 	default:
-		err = invalid("kind", "%q is not passkey or totp", short(kind))
+		err = app.Invalid("kind", "%q is not passkey or totp", app.Truncate(kind))
 	}
 	if err != nil {
 		return err
@@ -97,11 +98,11 @@ func (s *Server) addCredential(w http.ResponseWriter, r *http.Request, c Caller)
 		}
 		setCookie(w, r, cookieSession, in.Secret)
 	case "passkey":
-		err = s.cfg.Gate.AddPasskey(r.Context(), visitorOf(r), user, p.Begun, p.Passkey, short(name))
+		err = s.cfg.Gate.AddPasskey(r.Context(), visitorOf(r), user, p.Begun, p.Passkey, app.Truncate(name))
 	case "totp":
-		out["recovery_codes"], err = s.cfg.Gate.AddTOTP(r.Context(), user, p.Begun, p.Code, short(name))
+		out["recovery_codes"], err = s.cfg.Gate.AddTOTP(r.Context(), user, p.Begun, p.Code, app.Truncate(name))
 	default:
-		err = invalid("kind", "%q is not password, passkey or totp", short(kind))
+		err = app.Invalid("kind", "%q is not password, passkey or totp", app.Truncate(kind))
 	}
 	if err == nil && kind != "password" && c.owes != signin.OwesNothing {
 		var in signin.Entered

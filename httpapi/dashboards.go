@@ -6,6 +6,10 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -29,7 +33,7 @@ func (s *Server) listDashboards(w http.ResponseWriter, r *http.Request, caller C
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
 		out := []DashboardText{}
-		if e := saving(rd.Schema(), "dashboard"); e != nil {
+		if e := reports.SavedEntity(rd.Schema(), "dashboard"); e != nil {
 			for rec, err := range rd.Scan(e) {
 				if err != nil {
 					return 0, err
@@ -40,7 +44,7 @@ func (s *Server) listDashboards(w http.ResponseWriter, r *http.Request, caller C
 			}
 		}
 		slices.SortFunc(out, func(a, b DashboardText) int {
-			return cmp.Or(compareBool(b.By == caller.Actor, a.By == caller.Actor), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
+			return cmp.Or(records.CompareBool(b.By == caller.Actor, a.By == caller.Actor), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
 		})
 		return len(out), p.marshal(Items[DashboardText]{Items: out})
 	})
@@ -48,10 +52,10 @@ func (s *Server) listDashboards(w http.ResponseWriter, r *http.Request, caller C
 
 // A card is the place of a report on a dashboard.
 type card struct {
-	ID     string      `json:"id"`
-	Place  string      `json:"place"`
-	Width  int64       `json:"width"` // in columns, of which there are four
-	Report SavedReport `json:"report"`
+	ID     string          `json:"id"`
+	Place  string          `json:"place"`
+	Width  int64           `json:"width"` // in columns, of which there are four
+	Report api.SavedReport `json:"report"`
 
 	place   crm.Value
 	sources []*crm.Record // the card's own and its report's
@@ -69,7 +73,7 @@ func (s *Server) showDashboard(w http.ResponseWriter, r *http.Request, caller Ca
 	}
 	return caller.while(r.Context(), func(ctx context.Context) error {
 		return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
-			e, rec, err := liveRecord(rd, "dashboard", id)
+			e, rec, err := app.LiveRecord(rd, "dashboard", id)
 			if err != nil {
 				return 0, err
 			}
@@ -90,7 +94,7 @@ func (s *Server) showDashboard(w http.ResponseWriter, r *http.Request, caller Ca
 					return scanned, err
 				}
 				p.body = p.body[:len(p.body)-1]
-				done, err := s.summarise(ctx, rd, caller.Actor, c.Report.Summary())
+				done, err := reports.Run(ctx, s.columns, rd, caller.Actor, c.Report.Summary(), s.now())
 				switch {
 				case ctx.Err() != nil:
 					return scanned, ctx.Err()
@@ -101,7 +105,7 @@ func (s *Server) showDashboard(w http.ResponseWriter, r *http.Request, caller Ca
 					}
 				default:
 					scanned += done.Scanned
-					p.body = done.append(append(p.body, `,"result":`...), v)
+					p.body = appendReport(append(p.body, `,"result":`...), done, v)
 				}
 				p.body = append(p.body, '}')
 			}
@@ -113,8 +117,8 @@ func (s *Server) showDashboard(w http.ResponseWriter, r *http.Request, caller Ca
 
 // cardsOf returns the cards of a dashboard whose reports the user sees.
 func cardsOf(rd *store.Reader, dashboard crm.RecordID) ([]card, error) {
-	e, reports := rd.Schema().Entity("dashboard_card"), saving(rd.Schema(), "saved_report")
-	if e == nil || reports == nil {
+	e, reps := rd.Schema().Entity("dashboard_card"), reports.SavedEntity(rd.Schema(), "saved_report")
+	if e == nil || reps == nil {
 		return nil, nil
 	}
 	var out []card
@@ -122,7 +126,7 @@ func cardsOf(rd *store.Reader, dashboard crm.RecordID) ([]card, error) {
 		if err != nil {
 			return nil, err
 		}
-		report, err := rd.Record(reports.ID, rec.Value(e.Field("report").ID).Link())
+		report, err := rd.Record(reps.ID, rec.Value(e.Field("report").ID).Link())
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +134,7 @@ func cardsOf(rd *store.Reader, dashboard crm.RecordID) ([]card, error) {
 			continue
 		}
 		place := rec.Value(e.Field("place").ID)
-		out = append(out, card{ID: rec.ID.String(), place: place, Place: place.Number(), Width: min(max(rec.Value(e.Field("width").ID).Int(), 1), 4), Report: savedReport(reports, report), sources: []*crm.Record{rec, report}})
+		out = append(out, card{ID: rec.ID.String(), place: place, Place: place.Number(), Width: min(max(rec.Value(e.Field("width").ID).Int(), 1), 4), Report: reports.SavedOf(reps, report), sources: []*crm.Record{rec, report}})
 	}
 	slices.SortFunc(out, func(a, b card) int { return cmp.Or(crm.Compare(a.place, b.place), cmp.Compare(a.ID, b.ID)) })
 	return out, nil

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -26,11 +28,11 @@ func TestDashboard(t *testing.T) {
 		`{"name":"a","entity":"opportunity","period":"close_date:this_fortnight"}`: "period 1:12",
 	} {
 		_, err := s.client.edit(t.Context(), request{method: "POST", path: path("saved_report"), body: json.RawMessage(body)})
-		if e := personal(err); e.Item != item {
+		if e := app.ErrorOf(err); e.Item != item {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
 	}
-	report := SavedReport{Name: "Closing", Entity: "opportunity", Measure: "sum(amount) as amount", Filter: `account.industry == "Mining"`, Period: "close_date:this_month", Shown: "number"}
+	report := api.SavedReport{Name: "Closing", Entity: "opportunity", Measure: "sum(amount) as amount", Filter: `account.industry == "Mining"`, Period: "close_date:this_month", Shown: "number"}
 	_, err := s.client.SaveReport(t.Context(), report, 0)
 	must(t, err)
 	saved, err := s.client.SavedReports(t.Context())
@@ -45,7 +47,7 @@ func TestDashboard(t *testing.T) {
 	var got struct {
 		Cards []struct {
 			Width   int
-			Report  SavedReport
+			Report  api.SavedReport
 			Result  ReportText
 			Problem *Problem
 		}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/design"
 	"github.com/tradepost-crm/tradepost/store"
@@ -32,7 +32,7 @@ func (s *Server) design(w http.ResponseWriter, r *http.Request, caller Caller) e
 	}
 	dry, err := strconv.ParseBool(q.text("dry_run"))
 	if err != nil && q.text("dry_run") != "" {
-		return invalid("dry_run", "want true or false")
+		return app.Invalid("dry_run", "want true or false")
 	}
 	var entities json.RawMessage
 	if err := readShape(w, r, shape{"entities": &entities}); err != nil {
@@ -40,13 +40,13 @@ func (s *Server) design(w http.ResponseWriter, r *http.Request, caller Caller) e
 	}
 	var d design.Design
 	if json.Unmarshal(entities, new([]json.RawMessage)) != nil {
-		return invalid("entities", `want a list, as [{"name": "machine"}]`)
+		return app.Invalid("entities", `want a list, as [{"name": "machine"}]`)
 	}
 	if err := json.Unmarshal(entities, &d.Entities); err != nil {
 		return err
 	}
 	for try := 1; ; try++ {
-		out, err := s.makeTrue(r.Context(), caller.Actor, d, dry)
+		out, err := s.makeTrue(r.Context(), caller, d, dry)
 		if crm.CodeOf(err) == crm.CodeExists && try < planTries {
 			continue
 		}
@@ -58,10 +58,10 @@ func (s *Server) design(w http.ResponseWriter, r *http.Request, caller Caller) e
 }
 
 // makeTrue plans the design by what this node shows and has the plan decided.
-func (s *Server) makeTrue(ctx context.Context, actor string, d design.Design, dry bool) (Designed, error) {
+func (s *Server) makeTrue(ctx context.Context, caller Caller, d design.Design, dry bool) (Designed, error) {
 	out := Designed{DryRun: dry}
 	var p *design.Plan
-	f, err := s.readAs(ctx, actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
+	_, err := s.readAs(ctx, caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		out.Version = rd.Schema().Version
 		if p, err = design.New(rd.Schema(), d); err != nil {
 			return err
@@ -90,14 +90,10 @@ func (s *Server) makeTrue(ctx context.Context, actor string, d design.Design, dr
 		return out, nil
 	}
 	for _, ops := range p.Steps {
-		receipt, err := s.cfg.Node.Commit(ctx, crm.Request{Actor: actor, Intent: "schema.design", Ops: ops})
-		if err != nil {
+		if _, err := s.cfg.App.Commit(ctx, caller.Caller, crm.Request{Intent: "schema.design", Ops: ops}); err != nil {
 			return out, err
 		}
-		if o := receipt.Outcome; o != nil && o.Kind == crm.Rejected {
-			return out, &rejected{&crm.Error{Code: o.Code, Op: "schema.design", Message: o.Message}, *outcomeText(o)}
-		}
-		if _, err := s.readOwn(ctx, actor, f.Timeline, receipt, func(rd *store.Reader) error { out.Version = rd.Schema().Version; return nil }); err != nil {
+		if _, err := s.readAs(ctx, caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error { out.Version = rd.Schema().Version; return nil }); err != nil {
 			return out, err
 		}
 	}
@@ -129,7 +125,7 @@ func meets(rd *store.Reader, d design.Demand) error {
 	if d.Field == nil {
 		n, err := rd.Count(d.Entity.ID)
 		if err == nil && n > 0 {
-			err = invalid(d.Entity.Name, "%s, and there are %d", d.Why, n)
+			err = app.Invalid(d.Entity.Name, "%s, and there are %d", d.Why, n)
 		}
 		return err
 	}
@@ -144,7 +140,7 @@ func meets(rd *store.Reader, d design.Demand) error {
 		}
 		key := string(crm.AppendKey(nil, v))
 		if seen[key] {
-			return &crm.Error{Code: crm.CodeDuplicateKey, Item: d.Entity.Name + "." + d.Field.Name, Message: d.Why + ": more than one record has " + strconv.Quote(short(v.String())) + "; mend them first"}
+			return &crm.Error{Code: crm.CodeDuplicateKey, Item: d.Entity.Name + "." + d.Field.Name, Message: d.Why + ": more than one record has " + strconv.Quote(app.Truncate(v.String())) + "; mend them first"}
 		}
 		seen[key] = true
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/design"
 )
@@ -102,7 +103,7 @@ func TestDesign_kinds(t *testing.T) {
 
 // A crowd is a node at which somebody else makes a field whenever one is being made.
 type crowd struct {
-	Node
+	app.Node
 	others int
 }
 
@@ -121,7 +122,8 @@ func (c *crowd) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error
 
 // TestDesign_atOnce has two admins add a field at once: both get a number.
 func TestDesign_atOnce(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.Node = &crowd{cfg.Node, 1} })
+	s := newSite(t, nil)
+	s.server.cfg.App = s.app(&crowd{s.desk, 1}, nil)
 	s.run(t, scenario{name: "add", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"contact","fields":[{"name":"badge"}]}]}`, status: 200})
 	e := schemaOf(t, s).Entity("contact")
 	if e.Field("badge") == nil || e.Field("other_0") == nil || e.Field("badge").ID == e.Field("other_0").ID {

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -14,6 +15,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -356,17 +361,23 @@ func newSite(tb testing.TB, edit func(*Config)) *site {
 	token, err := auth.NewBearer(constant{})
 	must(tb, err)
 	must(tb, tokens.Add("test", "ana", token, noon))
-	cfg := Config{Node: d, Role: "replica", Registry: prometheus.NewRegistry(), Now: d.clock, Logger: slog.New(slog.DiscardHandler),
+	cfg := Config{App: d.app(d, nil), Role: "replica", Registry: prometheus.NewRegistry(), Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status:       func(context.Context) (any, error) { return map[string]string{"site": "Lisbon"}, nil }}
 	if edit != nil {
 		edit(&cfg)
+		cfg.App = d.app(d, cfg.Audit)
 	}
 	s, err := New(cfg)
 	must(tb, err)
 	ts := httptest.NewServer(s)
 	tb.Cleanup(func() { s.stop(); ts.Close() })
 	return &site{desk: d, server: s, url: ts.URL, client: &Client{BaseURL: ts.URL, Token: token, HTTP: ts.Client()}, token: token}
+}
+
+// app returns an application layer over n, with the desk's clock.
+func (d *desk) app(n app.Node, log *audit.Log) *app.App {
+	return app.New(app.Config{Node: n, Audit: log, Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
 }
 
 // constant is bad randomness for good tests.
@@ -405,7 +416,7 @@ func (s *site) mustCreate(tb testing.TB, entity string, fields Fields) Edited {
 var errPlain = errors.New("the disk is on fire at /secret/path")
 
 // panicky is a node that panics when read.
-type panicky struct{ Node }
+type panicky struct{ app.Node }
 
 func (panicky) Read(context.Context, crm.Demand, func(*store.Reader) error) (crm.Freshness, error) {
 	panic("boom")
@@ -413,7 +424,7 @@ func (panicky) Read(context.Context, crm.Demand, func(*store.Reader) error) (crm
 
 // broken is a node that fails with err when read.
 type broken struct {
-	Node
+	app.Node
 	err error
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -41,7 +42,7 @@ func (s *Server) discover(w http.ResponseWriter, r *http.Request, caller Caller)
 	}
 	role, ok := discovery.RoleOf(cmp.Or(q.text("role"), string(discovery.Platform)))
 	if !ok {
-		return invalid("role", "%q is not application or platform", short(q.text("role")))
+		return app.Invalid("role", "%q is not application or platform", app.Truncate(q.text("role")))
 	}
 	if err := s.awaitOwn(r.Context(), q.text("after")); err != nil {
 		return err
@@ -68,11 +69,11 @@ func (s *Server) awaitOwn(ctx context.Context, text string) error {
 	}
 	seq, err := strconv.ParseUint(text, 10, 63)
 	if err != nil {
-		return invalid("after", "%q is not the seq of an edit", short(text))
+		return app.Invalid("after", "%q is not the seq of an edit", app.Truncate(text))
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
-	_, err = s.cfg.Node.Await(ctx, crm.Seq(seq))
+	_, err = s.cfg.App.Await(ctx, crm.Seq(seq))
 	if err != nil && ctx.Err() != nil {
 		return &crm.Error{Code: crm.CodeStale, Item: "edit " + text, Message: "it is saved at this node only, so no other shows it yet"}
 	}
@@ -93,7 +94,7 @@ func (s *Server) directory(r *http.Request, q discovery.Query) (Directory, crm.F
 		return Directory{}, f, err
 	}
 	if _, known := fleet.Sites[q.Site]; q.Site != "" && !known {
-		return Directory{}, f, &crm.Error{Code: crm.CodeNotFound, Item: short(q.Site), Message: "no such site; tradepost site list shows them"}
+		return Directory{}, f, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(q.Site), Message: "no such site; tradepost site list shows them"}
 	}
 	own, _ := fleet.Node(s.cfg.Self)
 	q.Site, q.Asked = cmp.Or(q.Site, own.ClientSite()), s.cfg.Self

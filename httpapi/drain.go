@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -41,10 +41,10 @@ func (s *Server) setNode(w http.ResponseWriter, r *http.Request, caller Caller) 
 		return err
 	}
 	if address != nil && json.Unmarshal(address, &c.URL) != nil {
-		return invalid("url", "want a text")
+		return app.Invalid("url", "want a text")
 	}
 	if services != nil && json.Unmarshal(services, &c.Services) != nil {
-		return invalid("services", `want roles, as {"platform":{"state":"arriving","shifted":10}}`)
+		return app.Invalid("services", `want roles, as {"platform":{"state":"arriving","shifted":10}}`)
 	}
 	return s.changeNode(w, r, caller, "serve", c)
 }
@@ -71,7 +71,7 @@ func (s *Server) orderNode(verb string) handler {
 // resumeHere lets a drained branch serve again, with its line up or down. The edit is in the outbox
 // before any client's, so the masters see none of those while they take the node for drained.
 func (s *Server) resumeHere(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	ctx, cancel := context.WithTimeout(r.Context(), commitTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), app.CommitTimeout)
 	defer cancel()
 	here := crm.Demand{Level: crm.Local}
 	_, n, seen, err := s.decidedNode(ctx, r.PathValue("node"), here)
@@ -81,7 +81,7 @@ func (s *Server) resumeHere(w http.ResponseWriter, r *http.Request, caller Calle
 	if n.Node != s.cfg.Self || !n.Drain.Given() {
 		return elsewhere("node resume", "a master")
 	}
-	if _, err := s.cfg.Node.Commit(ctx, crm.Request{Actor: caller.Actor, Intent: "node.resume", Ops: []crm.Op{n.Resumed(seen)}}); err != nil {
+	if _, err := s.cfg.App.Commit(ctx, caller.Caller, crm.Request{Intent: "node.resume", Ops: []crm.Op{n.Resumed(seen)}}); err != nil {
 		return err
 	}
 	if _, n, _, err = s.decidedNode(ctx, r.PathValue("node"), here); err != nil {
@@ -95,7 +95,7 @@ func (s *Server) changeNode(w http.ResponseWriter, r *http.Request, caller Calle
 	if s.cfg.Role != "master" {
 		return elsewhere("node "+verb, "a master")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commitTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), app.CommitTimeout)
 	defer cancel()
 	fleet, n, seen, err := s.decidedNode(ctx, r.PathValue("node"), crm.Demand{Level: crm.Leader})
 	if err != nil {
@@ -108,13 +108,13 @@ func (s *Server) changeNode(w http.ResponseWriter, r *http.Request, caller Calle
 	if err := fleet.Allows(n, c); err != nil {
 		return err
 	}
-	receipt, err := s.cfg.Node.Commit(ctx, crm.Request{Actor: caller.Actor, Intent: "node." + verb, Ops: []crm.Op{op}})
+	receipt, err := s.cfg.App.Commit(ctx, caller.Caller, crm.Request{Intent: "node." + verb, Ops: []crm.Op{op}})
 	if err != nil {
 		return err
 	}
 	o := receipt.Outcome
-	if o.Kind == crm.Parked || o.Kind == crm.Rejected {
-		return &crm.Error{Code: o.Code, Op: "node " + verb, Message: o.Message + "; are all masters of this release?"}
+	if o.Kind == crm.Parked {
+		return &crm.Error{Code: o.Code, Op: "node " + verb, Message: o.Message}
 	}
 	if _, n, _, err = s.decidedNode(ctx, r.PathValue("node"), crm.Demand{Level: crm.Session, Session: crm.Mark{Rev: o.Rev}}); err != nil {
 		return err
@@ -126,9 +126,9 @@ func (s *Server) changeNode(w http.ResponseWriter, r *http.Request, caller Calle
 func (s *Server) decidedNode(ctx context.Context, number string, d crm.Demand) (fleet discovery.Fleet, n discovery.Node, seen crm.Token, err error) {
 	id, err := strconv.ParseUint(number, 10, 32)
 	if err != nil {
-		return fleet, n, seen, invalid("node", "%q is not the number of a node", short(number))
+		return fleet, n, seen, app.Invalid("node", "%q is not the number of a node", app.Truncate(number))
 	}
-	_, err = s.readAs(ctx, discoverer, access.Read, d, func(rd *store.Reader) (err error) {
+	_, err = s.readAs(ctx, discoverer, d, func(rd *store.Reader) (err error) {
 		if fleet, err = discovery.Read(rd); err != nil {
 			return err
 		}

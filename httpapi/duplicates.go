@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/match"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -99,9 +100,9 @@ func likeliest(pairs func(func(match.Pair, error) bool), limit int) (best []matc
 
 // matched returns the entity whose records may be duplicates.
 func matched(schema *crm.Schema, name string) (*crm.Entity, error) {
-	e, err := entityOf(schema, name)
+	e, err := app.EntityOf(schema, name)
 	if err == nil && !slices.Contains(match.Entities, e.Name) {
-		err = invalid("entity", "duplicates are looked for among %s", strings.Join(match.Entities, ", "))
+		err = app.Invalid("entity", "duplicates are looked for among %s", strings.Join(match.Entities, ", "))
 	}
 	return e, err
 }
@@ -122,7 +123,7 @@ func (s *Server) findDuplicates(w http.ResponseWriter, r *http.Request, caller C
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "duplicates", func(rd *store.Reader, p *page) (int, error) {
-		e, err := entityOf(rd.Schema(), r.PathValue("entity"))
+		e, err := app.EntityOf(rd.Schema(), r.PathValue("entity"))
 		if err != nil {
 			return 0, err
 		}
@@ -157,25 +158,25 @@ func (s *Server) merge(w http.ResponseWriter, r *http.Request, caller Caller) er
 	}
 	into, err := crm.ParseRecordID(text)
 	if err != nil {
-		return invalid("into", "%s", err.Error())
+		return app.Invalid("into", "%s", err.Error())
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-		e, gone, err := liveRecord(rd, r.PathValue("entity"), id)
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
+		e, gone, err := app.LiveRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return err
 		}
-		_, kept, err := liveRecord(rd, e.Name, into)
+		_, kept, err := app.LiveRecord(rd, e.Name, into)
 		if err != nil {
 			return err
 		}
 		if kept.ID == gone.ID {
-			return invalid("into", "the two are one record already")
+			return app.Invalid("into", "the two are one record already")
 		}
 		choice := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: kept.ID, Seen: rd.Token(kept)}
 		for _, name := range take {
 			f, err := writableField(e, name)
 			if err != nil {
-				return under("take", err)
+				return app.InParam("take", err)
 			}
 			choice.Cells = append(choice.Cells, crm.Input{Field: f.ID, Value: gone.Value(f.ID)})
 		}
@@ -186,10 +187,6 @@ func (s *Server) merge(w http.ResponseWriter, r *http.Request, caller Caller) er
 		ed.Intent, ed.shown, ed.one = e.Name+".merge", []subject{{e, kept.ID}}, true
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }
 
 // distinguish answers POST /api/v1/{entity}/{id}/distinguish {"from":…}: the two records are
@@ -205,25 +202,25 @@ func (s *Server) distinguish(w http.ResponseWriter, r *http.Request, caller Call
 	}
 	from, err := crm.ParseRecordID(text)
 	if err != nil {
-		return invalid("from", "%s", err.Error())
+		return app.Invalid("from", "%s", err.Error())
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
 		of, err := matched(rd.Schema(), r.PathValue("entity"))
 		if err != nil {
 			return err
 		}
-		_, a, err := liveRecord(rd, of.Name, id)
+		_, a, err := app.LiveRecord(rd, of.Name, id)
 		if err != nil {
 			return err
 		}
-		_, b, err := liveRecord(rd, of.Name, from)
+		_, b, err := app.LiveRecord(rd, of.Name, from)
 		if err != nil {
 			return err
 		}
 		if a.ID == b.ID {
-			return invalid("from", "the two are one record")
+			return app.Invalid("from", "the two are one record")
 		}
-		e, err := entityOf(rd.Schema(), "distinction")
+		e, err := app.EntityOf(rd.Schema(), "distinction")
 		if err != nil {
 			return err
 		}
@@ -242,8 +239,4 @@ func (s *Server) distinguish(w http.ResponseWriter, r *http.Request, caller Call
 		ed.Intent, ed.Ops, ed.shown, ed.one = of.Name+".distinguish", []crm.Op{op}, []subject{{e, op.Record}}, true
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -38,7 +38,7 @@ func (s *Server) askEmergency(w http.ResponseWriter, r *http.Request, caller Cal
 			op.Cells = append(op.Cells, crm.Input{Field: f, Value: v})
 		}
 	}
-	f, err := s.readAs(r.Context(), caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
+	f, err := s.readAs(r.Context(), caller.Actor, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
 	if err != nil {
 		return err
 	}
@@ -66,13 +66,13 @@ func (s *Server) turnEmergency(verb string) handler {
 }
 
 func (s *Server) emergency(w http.ResponseWriter, r *http.Request, caller Caller, verb string, op crm.Op) error {
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) (err error) {
-		e, err := entityOf(rd.Schema(), "emergency")
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) (err error) {
+		e, err := app.EntityOf(rd.Schema(), "emergency")
 		if err != nil {
 			return err
 		}
 		if op.Kind == crm.OpPatch {
-			if _, _, err := liveRecord(rd, e.Name, op.Record); err != nil {
+			if _, _, err := app.LiveRecord(rd, e.Name, op.Record); err != nil {
 				return err
 			}
 			if op.Seen, err = seenNow(rd, e, op.Record); err != nil {
@@ -82,20 +82,6 @@ func (s *Server) emergency(w http.ResponseWriter, r *http.Request, caller Caller
 		ed.Intent, ed.Ops, ed.shown, ed.one, ed.created = "emergency."+verb, []crm.Op{op}, []subject{{e, op.Record}}, true, op.Kind == crm.OpCreate
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
-}
-
-// alone refuses an edit that says that nobody could approve an emergency while somebody could.
-func alone(ops []crm.Op, f crm.Freshness) error {
-	for _, op := range ops {
-		if op.Entity == crm.EntityEmergency && f.Connected && op.Draft().Value(crm.EmergencyAlone).Bool() {
-			return &crm.Error{Code: crm.CodeForbidden, Item: "alone", Message: "the line is up: somebody else has to approve it"}
-		}
-	}
-	return nil
 }
 
 // declare says in the answer, and in the witness, that the actor has a role because of an emergency.
@@ -106,7 +92,7 @@ func declare(w http.ResponseWriter, emergency *crm.Record) {
 	text := emergency.Value(crm.EmergencyRole).Str() + "; until=" + emergency.Value(crm.EmergencyUntil).Time().Format(time.RFC3339)
 	w.Header().Set(headerEmergency, text)
 	if rec, ok := w.(*recorder); ok {
-		rec.look.entry.Reason = short("emergency " + emergency.ID.String() + " " + rec.look.entry.Reason)
+		rec.look.entry.Reason = app.Truncate("emergency " + emergency.ID.String() + " " + rec.look.entry.Reason)
 	}
 }
 

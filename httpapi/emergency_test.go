@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 )
 
@@ -16,6 +17,7 @@ func TestEmergency(t *testing.T) {
 	m := newRightsSite(t)
 	dir := t.TempDir()
 	m.server.cfg.Audit, m.server.now, m.now = openAudit(t, dir), time.Now, time.Now()
+	m.server.cfg.App = app.New(app.Config{Node: m.desk, Audit: m.server.cfg.Audit})
 	for _, role := range []string{"service", "manager", "auditor"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
@@ -57,7 +59,7 @@ func TestEmergency(t *testing.T) {
 	if marked != 1 {
 		t.Errorf("%d looks are marked", marked)
 	}
-	m.server.cfg.Audit = nil
+	m.server.cfg.Audit, m.server.cfg.App = nil, app.New(app.Config{Node: m.desk})
 	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention", "", 200); !strings.Contains(answer, `"code":"emergency"`) || !strings.Contains(answer, "approved by manager@example.com: Nobody of sales is here") {
 		t.Errorf("to be looked at: %s", answer)
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -20,14 +21,14 @@ func (s *Server) explainRights(w http.ResponseWriter, r *http.Request, caller Ca
 	}
 	id, err := crm.ParseRecordID(q.text("record"))
 	if err != nil {
-		return invalid("record", "%s", err.Error())
+		return app.Invalid("record", "%s", err.Error())
 	}
 	return s.answer(w, r, caller.Actor, "point", func(rd *store.Reader, p *page) (int, error) {
 		who, err := userNamed(rd, user)
 		if err != nil {
 			return 1, err
 		}
-		_, rec, err := liveRecord(rd, q.text("entity"), id)
+		_, rec, err := app.LiveRecord(rd, q.text("entity"), id)
 		if err != nil {
 			return 2, err
 		}

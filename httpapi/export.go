@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/datafile"
@@ -37,12 +38,12 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request, c Caller) error 
 	}
 	x := exporter{keys: s.cfg.Keys, reveal: q.text("reveal") == "true"}
 	if x.reveal {
-		if err := c.Himself(s.now()); err != nil {
+		if err := c.RequireRecentLogin(s.now()); err != nil {
 			return err
 		}
 	}
 	if x.reveal && strings.TrimSpace(r.Header.Get(headerReason)) == "" {
-		return invalid(headerReason, "say in this header why you have to see what is sealed; it is kept with your name")
+		return app.Invalid(headerReason, "say in this header why you have to see what is sealed; it is kept with your name")
 	}
 	if _, err := s.read(r, c.Actor, func(rd *store.Reader) error { return x.begin(rd, q) }); err != nil {
 		return err
@@ -57,10 +58,16 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request, c Caller) error 
 	for {
 		err := c.still()
 		if err == nil {
-			_, err = s.readAs(r.Context(), c.Actor, access.Export, crm.Demand{Level: crm.Local}, x.page)
+			_, err = s.readAs(r.Context(), c.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+				exportable, err := rd.To(access.Export)
+				if err != nil {
+					return err
+				}
+				return x.page(exportable)
+			})
 		}
 		if err == nil && !out.begun && x.list.Cursor != "" {
-			err = c.Fresh(s.now())
+			err = c.RequireRecentSession(s.now())
 		}
 		if err == nil {
 			s.cost(w, costCarried*len(x.part))
@@ -108,7 +115,7 @@ const unreadable = "(unreadable)"
 
 func (x *exporter) begin(rd *store.Reader, q params) error {
 	x.rd = rd
-	e, err := entityOf(rd.Schema(), q.text("entity"))
+	e, err := app.EntityOf(rd.Schema(), q.text("entity"))
 	if err != nil {
 		return err
 	}
@@ -123,7 +130,7 @@ func (x *exporter) begin(rd *store.Reader, q params) error {
 	x.list.Limit = query.MaxLimit
 	fields, err := query.ParseFields(e, q.text("fields"))
 	if err != nil {
-		return under("fields", err)
+		return app.InParam("fields", err)
 	}
 	var names []string
 	for _, f := range fields {

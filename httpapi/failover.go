@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 )
@@ -170,7 +171,7 @@ func (c *Client) writeOnce(ctx context.Context, q request) (resp *http.Response,
 			resp.Body = io.NopCloser(bytes.NewReader(body))
 			return resp, false, nil
 		}
-	} else if e := personal(err); unconnected.Load() || e.Code != crm.CodeUnavailable || e.Item != c.BaseURL {
+	} else if e := app.ErrorOf(err); unconnected.Load() || e.Code != crm.CodeUnavailable || e.Item != c.BaseURL {
 		return nil, unconnected.Load() || sentElsewhere(err), err
 	}
 	return nil, false, &crm.Error{Code: CodeOutcomeUnknown, Op: q.method + " " + q.path, Item: c.BaseURL,

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -18,7 +19,7 @@ func (s *Server) listFavourites(w http.ResponseWriter, r *http.Request, caller C
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
 		out := Items[Hit]{Items: []Hit{}}
-		e, err := entityOf(rd.Schema(), "favourite")
+		e, err := app.EntityOf(rd.Schema(), "favourite")
 		if err != nil {
 			return 0, err
 		}
@@ -55,7 +56,7 @@ func favouritesOf(rd *store.Reader, e *crm.Entity, actor string) (out []favourit
 		if of == nil || wrong != nil {
 			continue
 		}
-		rec, err := standing(rd, of, id)
+		rec, err := app.Survivor(rd, of, id)
 		if err != nil {
 			return nil, err
 		}
@@ -80,10 +81,10 @@ func (s *Server) addFavourite(w http.ResponseWriter, r *http.Request, caller Cal
 	}
 	id, err := crm.ParseRecordID(record)
 	if err != nil {
-		return invalid("record", "%s", err.Error())
+		return app.Invalid("record", "%s", err.Error())
 	}
 	return s.favourite(w, r, caller, func(rd *store.Reader, e *crm.Entity) ([]crm.Op, error) {
-		of, rec, err := liveRecord(rd, entity, id)
+		of, rec, err := app.LiveRecord(rd, entity, id)
 		if err != nil {
 			return nil, err
 		}
@@ -130,8 +131,8 @@ func (s *Server) removeFavourite(w http.ResponseWriter, r *http.Request, caller 
 
 // favourite commits ops on favourites.
 func (s *Server) favourite(w http.ResponseWriter, r *http.Request, caller Caller, make func(*store.Reader, *crm.Entity) ([]crm.Op, error)) error {
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-		e, err := entityOf(rd.Schema(), "favourite")
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
+		e, err := app.EntityOf(rd.Schema(), "favourite")
 		if err != nil {
 			return err
 		}
@@ -141,10 +142,6 @@ func (s *Server) favourite(w http.ResponseWriter, r *http.Request, caller Caller
 		ed.Intent, ed.shown, ed.one = "favourite."+ed.Ops[0].Kind.String(), []subject{{e, ed.Ops[0].Record}}, true
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }
 
 // Favourites returns the user's favourites, in the order in which they were added.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
@@ -64,7 +65,7 @@ func (f file) put(name string, v crm.Value) crm.Input {
 
 // filesOf returns the files of a record, and of those that were merged into it, also half ones.
 func filesOf(rd *store.Reader, id crm.RecordID) (out []file, err error) {
-	e, err := entityOf(rd.Schema(), "file")
+	e, err := app.EntityOf(rd.Schema(), "file")
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func (s *Server) listFiles(w http.ResponseWriter, r *http.Request, caller Caller
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		_, rec, err := liveRecord(rd, r.PathValue("entity"), id)
+		_, rec, err := app.LiveRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return 1, err
 		}
@@ -146,8 +147,8 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request, caller Caller) e
 		return &crm.Error{Code: crm.CodeTooLarge, Item: name, Message: fmt.Sprintf("a file has 1 to %d bytes here, and this one has %d: make it smaller, or keep it elsewhere and attach a note with its address", most, size)}
 	}
 	var half *file
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-		of, rec, err := liveRecord(rd, r.PathValue("entity"), id)
+	ed, err := s.plan(w, r, caller, func(rd *store.Reader, ed *edit) error {
+		of, rec, err := app.LiveRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return err
 		}
@@ -195,9 +196,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request, caller Caller) e
 	if half != nil {
 		return s.sendStored(w, r, caller, half.ID)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commitTimeout)
-	defer cancel()
-	if _, err := s.cfg.Node.Commit(ctx, ed.Request); err != nil {
+	if _, err := s.cfg.App.Commit(r.Context(), caller.Caller, ed.Request); err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusCreated, Stored{ID: ed.Ops[len(ed.Ops)-1].Record.String()})
@@ -220,7 +219,7 @@ func mayAttach(rd *store.Reader, e *crm.Entity, id crm.RecordID) error {
 // fileOf returns a file that the actor sees, with the number of its parts that are here.
 func (s *Server) fileOf(r *http.Request, actor string, id crm.RecordID) (f file, parts int, err error) {
 	_, err = s.read(r, actor, func(rd *store.Reader) error {
-		e, rec, err := liveRecord(rd, "file", id)
+		e, rec, err := app.LiveRecord(rd, "file", id)
 		if err != nil {
 			return err
 		}
@@ -229,7 +228,7 @@ func (s *Server) fileOf(r *http.Request, actor string, id crm.RecordID) (f file,
 			parts = partsOf(f.size())
 			return nil
 		}
-		part, err := entityOf(rd.Schema(), "file_part")
+		part, err := app.EntityOf(rd.Schema(), "file_part")
 		for err == nil && parts < partsOf(f.size()) {
 			var p *crm.Record
 			if p, err = rd.Record(part.ID, catalog.PartID(id, parts)); p == nil || err != nil {
@@ -299,11 +298,9 @@ func (s *Server) storeFile(w http.ResponseWriter, r *http.Request, caller Caller
 }
 
 func (s *Server) storePart(ctx context.Context, caller Caller, id crm.RecordID, number int, b []byte) (crm.Seq, error) {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
 	op := crm.Op{Kind: crm.OpCreate, Entity: catalog.FilePart, Record: catalog.PartID(id, number), Cells: []crm.Input{
 		{Field: catalog.PartFile, Value: crm.LinkValue(id)}, {Field: catalog.PartNumber, Value: crm.IntegerValue(int64(number))}, {Field: catalog.PartContent, Value: crm.FileValue(b)}}}
-	receipt, err := s.cfg.Node.Commit(ctx, crm.Request{Actor: caller.Actor, Intent: "file.part", Ops: []crm.Op{op}})
+	receipt, err := s.cfg.App.Commit(ctx, caller.Caller, crm.Request{Intent: "file.part", Ops: []crm.Op{op}})
 	return receipt.Seq, err
 }
 
@@ -313,13 +310,13 @@ func (s *Server) pace(r *http.Request, caller Caller, seq crm.Seq) error {
 	if err := caller.still(); err != nil {
 		return err
 	}
-	f, err := s.readAs(r.Context(), caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
+	f, err := s.readAs(r.Context(), caller.Actor, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
 	if err != nil || !f.Connected || f.Pending <= ahead {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), patience)
 	defer cancel()
-	if _, err := s.cfg.Node.Await(ctx, seq); r.Context().Err() != nil {
+	if _, err := s.cfg.App.Await(ctx, seq); r.Context().Err() != nil {
 		return err
 	}
 	return nil
@@ -332,9 +329,7 @@ func (s *Server) finishFile(r *http.Request, caller Caller, f file) error {
 		return err
 	}
 	sum := sha256.Sum256(content)
-	ctx, cancel := context.WithTimeout(r.Context(), commitTimeout)
-	defer cancel()
-	_, err = s.cfg.Node.Commit(ctx, crm.Request{Actor: caller.Actor, Intent: "file.whole", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID,
+	_, err = s.cfg.App.Commit(r.Context(), caller.Caller, crm.Request{Intent: "file.whole", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID,
 		Cells: []crm.Input{f.put("type", crm.TextValue(typeOf(f.value("name").Str(), content))), f.put("sha256", crm.TextValue(hex.EncodeToString(sum[:])))}}}})
 	return err
 }
@@ -343,7 +338,7 @@ func (s *Server) finishFile(r *http.Request, caller Caller, f file) error {
 // that no slow reader keeps the store from using its pages again.
 func (s *Server) contentOf(r *http.Request, actor string, f file) (content []byte, err error) {
 	_, err = s.read(r, actor, func(rd *store.Reader) error {
-		e, err := entityOf(rd.Schema(), "file_part")
+		e, err := app.EntityOf(rd.Schema(), "file_part")
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 	"github.com/tradepost-crm/tradepost/store"
@@ -35,8 +36,8 @@ func (s *Server) followUp(from, to string) handler {
 		if err != nil {
 			return err
 		}
-		ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-			if _, f.From, err = liveRecord(rd, from, id); err != nil {
+		ed, err := s.plan(w, r, caller, func(rd *store.Reader, ed *edit) error {
+			if _, f.From, err = app.LiveRecord(rd, from, id); err != nil {
 				return err
 			}
 			if f.Portions, err = portions(rd.Schema(), from, lines); err != nil {
@@ -48,27 +49,25 @@ func (s *Server) followUp(from, to string) handler {
 			return ed.follow(rd, &f)
 		})
 		for err == nil && ed.more {
-			err = s.goOn(r.Context(), &ed, &f)
+			err = s.goOn(r.Context(), caller, &ed, &f)
 		}
 		if err != nil {
 			return err
 		}
-		return s.commit(w, r, ed)
+		receipt, err := s.cfg.App.Commit(r.Context(), caller.Caller, ed.Request)
+		if err != nil {
+			return err
+		}
+		return s.respond(w, r, ed, receipt)
 	}
 }
 
-// goOn commits the edit, which begins a long document, and fills it with what comes next.
-func (s *Server) goOn(ctx context.Context, ed *edit, f *sales.FollowUp) error {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	receipt, err := s.cfg.Node.Commit(ctx, ed.Request)
-	if err != nil {
+// goOn commits one part of a long document, and fills the edit with the next.
+func (s *Server) goOn(ctx context.Context, caller Caller, ed *edit, f *sales.FollowUp) error {
+	if _, err := s.cfg.App.Commit(ctx, caller.Caller, ed.Request); err != nil {
 		return err
 	}
-	if o := receipt.Outcome; o != nil && !o.Stands() {
-		return &rejected{&crm.Error{Code: o.Code, Op: ed.Intent, Message: o.Message}, *outcomeText(o)}
-	}
-	_, err = s.readOwn(ctx, ed.Actor, ed.timeline, receipt, func(rd *store.Reader) error { return ed.follow(rd, f) })
+	_, err := s.cfg.App.Read(ctx, caller.Caller, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error { return ed.follow(rd, f) })
 	return err
 }
 
@@ -81,7 +80,7 @@ func portions(schema *crm.Schema, from string, lines json.RawMessage) ([]sales.P
 	if err != nil {
 		return nil, err
 	}
-	e, err := entityOf(schema, from+"_line")
+	e, err := app.EntityOf(schema, from+"_line")
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +88,7 @@ func portions(schema *crm.Schema, from string, lines json.RawMessage) ([]sales.P
 	for _, m := range in {
 		v, err := e.Field("quantity").ParseJSON(m.raw)
 		if err != nil {
-			return nil, under("line "+short(m.name), err)
+			return nil, app.InParam("line "+app.Truncate(m.name), err)
 		}
 		out = append(out, sales.Portion{Line: m.name, Quantity: v})
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -43,7 +44,7 @@ func ParseMark(s string) (crm.Mark, error) {
 			n[i], err = strconv.ParseUint(parts[i], 10, bits)
 		}
 		if len(parts) != len(n) || err != nil {
-			return crm.Mark{}, invalid(headerMark, "%q is not a mark such as 1.1204.3.17; take it from the header %s of an answer", short(s), headerMark)
+			return crm.Mark{}, app.Invalid(headerMark, "%q is not a mark such as 1.1204.3.17; take it from the header %s of an answer", app.Truncate(s), headerMark)
 		}
 	}
 	return crm.Mark{Timeline: n[0], Rev: crm.Rev(n[1]), Node: crm.NodeID(n[2]), Seq: crm.Seq(n[3])}, nil
@@ -57,14 +58,14 @@ func parseDemand(h http.Header) (crm.Demand, error) {
 	if session != "" {
 		var err error
 		if d.Session, err = ParseMark(session); err != nil {
-			return crm.Demand{}, invalid(headerSession, "%s", crmMessage(err))
+			return crm.Demand{}, app.Invalid(headerSession, "%s", crmMessage(err))
 		}
 		d.Level = crm.Session
 	}
 	name, param, _ := strings.Cut(level, ";")
 	name, param = strings.TrimSpace(name), strings.TrimSpace(param)
 	if name != string(crm.Bounded) && param != "" {
-		return crm.Demand{}, invalid(headerConsistency, "only bounded takes a parameter")
+		return crm.Demand{}, app.Invalid(headerConsistency, "only bounded takes a parameter")
 	}
 	switch crm.Level(name) {
 	case "":
@@ -72,12 +73,12 @@ func parseDemand(h http.Header) (crm.Demand, error) {
 		d.Level = crm.Level(name)
 	case crm.Session:
 		if session == "" {
-			return crm.Demand{}, invalid(headerSession, "a session read names a mark; take it from the header %s of an answer", headerMark)
+			return crm.Demand{}, app.Invalid(headerSession, "a session read names a mark; take it from the header %s of an answer", headerMark)
 		}
 	case crm.Bounded:
 		return parseBounded(d, param)
 	default:
-		return crm.Demand{}, invalid(headerConsistency, "%q is not local, session, bounded;max=5s or leader", short(level))
+		return crm.Demand{}, app.Invalid(headerConsistency, "%q is not local, session, bounded;max=5s or leader", app.Truncate(level))
 	}
 	return d, nil
 }
@@ -86,7 +87,7 @@ func parseBounded(d crm.Demand, param string) (crm.Demand, error) {
 	text, ok := strings.CutPrefix(param, "max=")
 	age, err := time.ParseDuration(text)
 	if !ok || err != nil || age <= 0 || age > MaxBounded {
-		return crm.Demand{}, invalid(headerConsistency, "a bounded read says how old its answer may be, as bounded;max=5s, and at most %s", MaxBounded)
+		return crm.Demand{}, app.Invalid(headerConsistency, "a bounded read says how old its answer may be, as bounded;max=5s, and at most %s", MaxBounded)
 	}
 	d.Level, d.MaxStale = crm.Bounded, age
 	return d, nil
@@ -120,13 +121,13 @@ func parseIfMatch(h http.Header) (*crm.Token, error) {
 	}
 	t, err := crm.ParseToken(bare)
 	if err != nil {
-		return nil, invalid("If-Match", "%s", crmMessage(err))
+		return nil, app.Invalid("If-Match", "%s", crmMessage(err))
 	}
 	return &t, nil
 }
 
 func crmMessage(err error) string {
-	e := personal(err)
+	e := app.ErrorOf(err)
 	return e.Message
 }
 

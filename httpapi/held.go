@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -37,7 +38,7 @@ func (s *Server) held(w http.ResponseWriter, r *http.Request, caller Caller) err
 func nodeNumber(text string) (crm.NodeID, error) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, invalid("node", "%q is not the number of a node", short(text))
+		return 0, app.Invalid("node", "%q is not the number of a node", app.Truncate(text))
 	}
 	return crm.NodeID(n), nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -45,7 +46,7 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request, caller Caller) 
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "history", func(rd *store.Reader, p *page) (int, error) {
-		e, rec, err := anyRecord(rd, r.PathValue("entity"), id)
+		e, rec, err := app.AnyRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return 0, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/insider"
 )
@@ -25,9 +26,6 @@ type guard struct {
 	node   crm.NodeID
 	visits visits
 }
-
-// Noticing is the actor of what a node itself puts on the attention list. Nobody can have a token of it.
-const Noticing = "cluster"
 
 // maxNotes bounds what waits to be told. What has no room is in the metrics and the witness.
 const maxNotes = 256
@@ -54,7 +52,7 @@ func (g *guard) pass(l insider.Look) error {
 	}
 	switch end := f.Until.Format("15:04 UTC"); f.Verdict {
 	case insider.StepUp:
-		return &crm.Error{Code: CodeStepUp, Item: l.Actor, Message: "you have seen unusually many records in this hour: sign in again to go on, or wait until " + end + ", or ask an administrator"}
+		return &crm.Error{Code: app.CodeStepUp, Item: l.Actor, Message: "you have seen unusually many records in this hour: sign in again to go on, or wait until " + end + ", or ask an administrator"}
 	case insider.Block:
 		return &crm.Error{Code: CodeTooMuch, Item: l.Actor, Message: "you have seen more records in this hour than anybody may: go on at " + end + ", or ask an administrator"}
 	}
@@ -64,7 +62,7 @@ func (g *guard) pass(l insider.Look) error {
 // codeUnusual is the code of an alert about somebody who is not held up.
 const codeUnusual crm.Code = "unusual"
 
-var alertCodes = map[insider.Verdict]crm.Code{insider.Alert: codeUnusual, insider.StepUp: CodeStepUp, insider.Block: CodeTooMuch}
+var alertCodes = map[insider.Verdict]crm.Code{insider.Alert: codeUnusual, insider.StepUp: app.CodeStepUp, insider.Block: CodeTooMuch}
 
 // tell puts a word on the attention list, soon.
 func (g *guard) tell(kind, about, entity string, record crm.RecordID, code crm.Code, message string) {
@@ -96,14 +94,9 @@ func (s *Server) tellOthers(ctx context.Context) {
 }
 
 func (s *Server) tellOthersOf(ctx context.Context, op crm.Op) {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	receipt, err := s.cfg.Node.Commit(ctx, crm.Request{Actor: Noticing, Intent: "attention.tell", Ops: []crm.Op{op}})
-	if o := receipt.Outcome; err == nil && o != nil && !o.Stands() {
-		err = &crm.Error{Code: o.Code, Message: o.Message}
-	}
+	_, err := s.cfg.App.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, crm.Request{Intent: "attention.tell", Ops: []crm.Op{op}})
 	if err != nil {
-		s.log.Warn("nobody was told of what this node has noticed", "error", err)
+		s.log.Warn("an alert could not be added to the review queue", "error", err)
 	}
 }
 
@@ -134,7 +127,7 @@ func (s *Server) listWatched(w http.ResponseWriter, r *http.Request, _ Caller) e
 func (s *Server) lift(w http.ResponseWriter, r *http.Request, _ Caller) error {
 	who := r.PathValue("actor")
 	if s.guard.watch == nil || !s.guard.watch.Lift(who, s.now()) {
-		return &crm.Error{Code: crm.CodeNotFound, Item: short(who), Message: "this node holds nobody up who is called so; `tradepost insider list` shows whom it does"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(who), Message: "this node holds nobody up who is called so; `tradepost insider list` shows whom it does"}
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil

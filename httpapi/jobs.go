@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/jobs"
@@ -39,7 +40,7 @@ func (s *Server) proven(h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request, caller Caller) error {
 		limited, err := s.limited(r.Context(), caller.Actor)
 		if err == nil && !limited {
-			err = caller.Fresh(s.now())
+			err = caller.RequireRecentSession(s.now())
 		}
 		if err != nil {
 			return err
@@ -92,7 +93,7 @@ func (s *Server) upload(w http.ResponseWriter, r *http.Request, caller Caller) e
 func jobID(r *http.Request) (int, error) {
 	id, err := strconv.Atoi(r.PathValue("id"))
 	if err != nil {
-		return 0, invalid("id", "%q is no number of a job", short(r.PathValue("id")))
+		return 0, app.Invalid("id", "%q is no number of a job", app.Truncate(r.PathValue("id")))
 	}
 	return id, nil
 }
@@ -110,7 +111,7 @@ func (s *Server) getJob(w http.ResponseWriter, r *http.Request, _ Caller) error 
 	var patience time.Duration
 	if text := q.text("timeout"); text != "" {
 		if patience, err = time.ParseDuration(text); err != nil || patience < 0 || patience > MaxWait {
-			return invalid("timeout", "%q is not a time such as 5s, and at most %s", short(text), MaxWait)
+			return app.Invalid("timeout", "%q is not a time such as 5s, and at most %s", app.Truncate(text), MaxWait)
 		}
 	}
 	job, err := s.cfg.Jobs.Get(r.Context(), id, patience)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -62,7 +63,7 @@ func (c *Client) MassUpdate(ctx context.Context, m MassUpdate, tell func(MassRes
 		return MassResult{}, err
 	}
 	run := &massRun{c: c, m: m, tell: tell, result: MassResult{Refused: []Refused{}}}
-	if run.entity, err = entityOf(schema, m.Entity); err != nil {
+	if run.entity, err = app.EntityOf(schema, m.Entity); err != nil {
 		return run.result, err
 	}
 	if err := run.secret(schema); err != nil {
@@ -79,11 +80,11 @@ func (c *Client) MassUpdate(ctx context.Context, m MassUpdate, tell func(MassRes
 func (r *massRun) secret(schema *crm.Schema) error {
 	for name, value := range r.m.Set {
 		if f := r.entity.Field(name); f != nil && f.Kind == crm.Sealed && value != nil {
-			return invalid(name, "it is sealed; enter it in one record after the other")
+			return app.Invalid(name, "it is sealed; enter it in one record after the other")
 		}
 	}
 	if _, err := query.Parse(schema, r.entity, r.m.Filter); err != nil {
-		return under("filter", err)
+		return app.InParam("filter", err)
 	}
 	return nil
 }
@@ -169,7 +170,7 @@ func (r *massRun) change(ctx context.Context, hits []Hit) error {
 		}
 		return r.change(ctx, hits[len(hits)/2:])
 	default:
-		why := personal(err)
+		why := app.ErrorOf(err)
 		if why.Item != "" {
 			why.Message = why.Item + ": " + why.Message
 		}

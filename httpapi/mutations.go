@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -36,11 +36,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, caller Caller) e
 	if err != nil {
 		return err
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error { return s.fillMutation(rd, m, ed) })
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error { return s.fillMutation(rd, m, ed) })
 }
 
 // A Trial is what an edit would make of the records that it changes, and of those that follow from
@@ -55,17 +51,16 @@ func (s *Server) try(w http.ResponseWriter, r *http.Request, caller Caller) erro
 	if err != nil {
 		return err
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error { return s.fillMutation(rd, m, ed) })
+	d, build, err := s.builder(w, r, new(edit), func(rd *store.Reader, ed *edit) error { return s.fillMutation(rd, m, ed) })
 	if err != nil {
 		return err
 	}
-	s.cost(w, costOp*len(ed.Ops))
-	dec, err := s.cfg.Node.Try(r.Context(), ed.Request)
+	dec, err := s.cfg.App.Try(r.Context(), caller.Caller, d, build)
 	if err != nil {
 		return err
 	}
 	out := Trial{Records: []json.RawMessage{}}
-	_, err = s.readAs(r.Context(), caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err = s.readAs(r.Context(), caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		for _, rec := range dec.Writes {
 			e := rd.Schema().EntityByID(rec.Entity)
 			if e == nil || e.ID < crm.FirstEntity || rec.Deleted {
@@ -94,7 +89,7 @@ func readMutation(w http.ResponseWriter, r *http.Request) (MutationText, error) 
 		return m, err
 	}
 	if len(m.Intent) > 100 || len(ops) == 0 || len(ops) > crm.MaxOps || len(guards) > crm.MaxOps {
-		return m, invalid("body", "want an intent of at most 100 bytes, and 1 to %d ops", crm.MaxOps)
+		return m, app.Invalid("body", "want an intent of at most 100 bytes, and 1 to %d ops", crm.MaxOps)
 	}
 	if m.Intent == "" {
 		m.Intent = "mutation"
@@ -102,7 +97,7 @@ func readMutation(w http.ResponseWriter, r *http.Request) (MutationText, error) 
 	for i, raw := range ops {
 		op, err := readOp(raw)
 		if err != nil {
-			return m, under(place("ops", i), err)
+			return m, app.InParam(place("ops", i), err)
 		}
 		m.Ops = append(m.Ops, op)
 	}
@@ -113,7 +108,7 @@ func readMutation(w http.ResponseWriter, r *http.Request) (MutationText, error) 
 			err = shape{"kind": &g.Kind, "entity": &g.Entity, "record": &g.Record, "field": &g.Field, "value": &g.Value}.fill(in)
 		}
 		if err != nil {
-			return m, under(place("guards", i), err)
+			return m, app.InParam(place("guards", i), err)
 		}
 		m.Guards = append(m.Guards, g)
 	}
@@ -149,7 +144,7 @@ func (s *Server) fillMutation(rd *store.Reader, m MutationText, ed *edit) error 
 	for i, text := range m.Ops {
 		e, op, err := s.parseOp(rd, text)
 		if err != nil {
-			return under(place("ops", i), err)
+			return app.InParam(place("ops", i), err)
 		}
 		ed.Ops = append(ed.Ops, op)
 		ed.created = ed.created || op.Kind == crm.OpCreate
@@ -160,10 +155,10 @@ func (s *Server) fillMutation(rd *store.Reader, m MutationText, ed *edit) error 
 	for i, text := range m.Guards {
 		g, err := parseGuard(rd.Schema(), text)
 		if err != nil {
-			return under(place("guards", i), err)
+			return app.InParam(place("guards", i), err)
 		}
 		if err := guardable(rd, g); err != nil {
-			return under(place("guards", i), err)
+			return app.InParam(place("guards", i), err)
 		}
 		ed.Guards = append(ed.Guards, g)
 	}
@@ -171,7 +166,7 @@ func (s *Server) fillMutation(rd *store.Reader, m MutationText, ed *edit) error 
 }
 
 func (s *Server) parseOp(rd *store.Reader, text crm.OpText) (*crm.Entity, crm.Op, error) {
-	e, err := entityOf(rd.Schema(), text.Entity)
+	e, err := app.EntityOf(rd.Schema(), text.Entity)
 	if err != nil {
 		return nil, crm.Op{}, err
 	}
@@ -223,22 +218,22 @@ func guardable(rd *store.Reader, g crm.Guard) error {
 func parseGuard(schema *crm.Schema, text GuardText) (crm.Guard, error) {
 	kind, ok := guardKinds[text.Kind]
 	if !ok {
-		return crm.Guard{}, invalid("kind", "%q is no guard; there are absent, at-least, at-most, equals, exists", short(text.Kind))
+		return crm.Guard{}, app.Invalid("kind", "%q is no guard; there are absent, at-least, at-most, equals, exists", app.Truncate(text.Kind))
 	}
-	e, err := entityOf(schema, text.Entity)
+	e, err := app.EntityOf(schema, text.Entity)
 	if err != nil {
 		return crm.Guard{}, err
 	}
 	g := crm.Guard{Kind: kind, Entity: e.ID}
 	if g.Record, err = crm.ParseRecordID(text.Record); err != nil {
-		return g, invalid("record", "%s", err.Error())
+		return g, app.Invalid("record", "%s", err.Error())
 	}
 	if kind == crm.GuardExists || kind == crm.GuardAbsent {
 		return g, nil
 	}
 	f := e.Field(text.Field)
 	if f == nil {
-		return g, unknownField(e, text.Field)
+		return g, app.UnknownField(e, text.Field)
 	}
 	g.Field = f.ID
 	g.Value, err = f.ParseJSON(text.Value)

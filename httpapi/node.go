@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/backup"
@@ -23,36 +24,13 @@ import (
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/signin"
-	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/tracing"
 )
-
-// A Node is what the API needs of a replica or a master.
-type Node interface {
-	// Commit takes an edit. When it returns, the edit is durable at this node,
-	// or an error says that nothing was taken (or, with crm.CodeTimeout, that it
-	// is unknown whether it was).
-	Commit(ctx context.Context, req crm.Request) (crm.Receipt, error)
-	// Try returns what Commit would make of the edit now, without a document number.
-	// Nothing is taken.
-	Try(ctx context.Context, req crm.Request) (crm.Decision, error)
-	// Await returns the outcome of this node's edit once it is decided and
-	// shown here.
-	Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error)
-	// Read calls fn, once, with a state that meets the demand, and says what
-	// state that was. The Reader is fn's only until it returns.
-	Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error)
-	// Subscribe returns the changes from now on. The channel is closed when ctx
-	// ends, or earlier if the reader is too slow: then changes were dropped.
-	Subscribe(ctx context.Context) <-chan crm.Change
-	// Ready returns nil if the node can serve, or why not.
-	Ready() error
-}
 
 // Config says what a server serves. The funcs after Ready are powers that only
 // some nodes have; where one is nil its paths answer not_found.
 type Config struct {
-	Node Node
+	App  *app.App
 	Role string     // "master" or "replica": the role label of the metrics
 	Self crm.NodeID // marked in the list of nodes; 0: unknown
 	// Authenticate returns the actor of an Authorization header's value.
@@ -84,7 +62,7 @@ type Config struct {
 	Uses        *auth.Uses                        // when connectors were served here last; nil: none is idle
 	Gate        *signin.Gate                      // by which people come in
 	Portal      *signin.Portal                    // by which customers come in; nil: they do not
-	App         fs.FS                             // the browser app; nil: none
+	Web         fs.FS                             // the browser app; nil: none
 	Mail        *mail.Sender                      // by which the node writes to people; nil: it sends no mail
 	Address     string                            // as people reach this node, https://lisbon.example.com: links in letters begin with it
 	Company     Company                           // whom letters are from
@@ -232,8 +210,8 @@ type WanLink struct {
 // validate reports what a Config lacks.
 func (c Config) validate() error {
 	switch {
-	case c.Node == nil:
-		return errors.New("httpapi: Config.Node is nil")
+	case c.App == nil:
+		return errors.New("httpapi: Config.App is nil")
 	case c.Authenticate == nil:
 		return errors.New("httpapi: Config.Authenticate is nil")
 	case c.Status == nil:

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -124,7 +125,7 @@ func (s *Server) thaw(w http.ResponseWriter, r *http.Request, caller Caller) err
 	}
 	n, err := strconv.ParseUint(r.PathValue("node"), 10, 32)
 	if err != nil {
-		return invalid("node", "%q is not the number of a node", short(r.PathValue("node")))
+		return app.Invalid("node", "%q is not the number of a node", app.Truncate(r.PathValue("node")))
 	}
 	if err := s.cfg.Thaw(r.Context(), caller.Actor, crm.NodeID(n)); err != nil {
 		return err
@@ -243,14 +244,14 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request, _ Caller) e
 	if text != "" {
 		var err error
 		if ttl, err = time.ParseDuration(text); err != nil || ttl <= 0 || ttl > maxTTL {
-			return invalid("ttl", "%q is not a time such as 24h, and at most %s", short(text), maxTTL)
+			return app.Invalid("ttl", "%q is not a time such as 24h, and at most %s", app.Truncate(text), maxTTL)
 		}
 	}
 	if site == "" {
 		return &crm.Error{Code: crm.CodeRequired, Item: "site", Message: "which site is the token for?"}
 	}
 	if role != "master" && role != "replica" {
-		return invalid("role", "%q is not master or replica", short(role))
+		return app.Invalid("role", "%q is not master or replica", app.Truncate(role))
 	}
 	token, err := s.cfg.CreateToken(r.Context(), site, role, ttl)
 	if err != nil {
@@ -285,7 +286,7 @@ func (s *Server) changeWan(w http.ResponseWriter, r *http.Request, _ Caller) err
 	case action == "heal":
 		err = s.cfg.Wan.Heal(r.Context(), site)
 	default:
-		err = invalid("action", "want cut with a site, or heal")
+		err = app.Invalid("action", "want cut with a site, or heal")
 	}
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -178,7 +179,7 @@ func TestClient_ListAndReport(t *testing.T) {
 			t.Errorf("a bad filter: %v", err)
 		}
 	}
-	r, f, err := s.client.Report(t.Context(), Summary{Entity: "account", Group: "rating"})
+	r, f, err := s.client.Report(t.Context(), api.Summary{Entity: "account", Group: "rating"})
 	must(t, err)
 	if len(r.Rows) != 1 || string(r.Rows[0][1]) != "25" || f.Rev == 0 || !f.Connected {
 		t.Errorf("%+v %+v", r, f)

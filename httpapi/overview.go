@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/trade"
@@ -73,7 +74,7 @@ func (s *Server) overview(entity string) handler {
 		today := s.now().Unix() / int64(24*time.Hour/time.Second)
 		return s.answer(w, r, caller.Actor, "overview", func(rd *store.Reader, p *page) (int, error) {
 			o := overview{rd: rd, p: p, v: view{rd: rd, titles: map[crm.RecordID]string{}}, by: entity, id: id, limit: cmp.Or(limit, defaultSection), today: today}
-			e, rec, err := liveRecord(rd, entity, id)
+			e, rec, err := app.LiveRecord(rd, entity, id)
 			if err != nil {
 				return 1, err
 			}

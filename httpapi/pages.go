@@ -34,7 +34,7 @@ func (s *Server) pages() []route {
 		{method: "GET", path: "/app/{file...}", open: true, handle: s.app},
 		{method: "GET", path: "/portal/{page...}", open: true, handle: s.portal},
 	}
-	if s.cfg.App == nil {
+	if s.cfg.Web == nil {
 		app = nil
 	}
 	if s.cfg.Gate == nil {

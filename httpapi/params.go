@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -22,14 +23,14 @@ func readParams(r *http.Request, known ...string) (params, error) {
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, invalid("query", "%v", err)
+		return nil, app.Invalid("query", "%v", err)
 	}
 	for _, name := range names(values) {
 		if !slices.Contains(known, name) {
-			return nil, invalid(short(name), "no such parameter%s", query.Suggest(name, known))
+			return nil, app.Invalid(app.Truncate(name), "no such parameter%s", query.Suggest(name, known))
 		}
 		if len(values[name]) > 1 {
-			return nil, invalid(name, "given more than once")
+			return nil, app.Invalid(name, "given more than once")
 		}
 	}
 	return params(values), nil
@@ -45,7 +46,7 @@ func (p params) limit(name string, most int) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > most {
-		return 0, invalid(name, "%q is not a whole number from 1 to %d", short(text), most)
+		return 0, app.Invalid(name, "%q is not a whole number from 1 to %d", app.Truncate(text), most)
 	}
 	return n, nil
 }
@@ -63,13 +64,13 @@ func (p params) wait() (time.Duration, error) {
 	case wait == "" && text == "":
 		return 0, nil
 	case wait != "decided":
-		return 0, invalid("wait", "%q is not known; wait=decided waits for the masters", short(wait))
+		return 0, app.Invalid("wait", "%q is not known; wait=decided waits for the masters", app.Truncate(wait))
 	case text == "":
 		return defaultWait, nil
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 || d > MaxWait {
-		return 0, invalid("timeout", "%q is not a time such as 5s, and at most %s", short(text), MaxWait)
+		return 0, app.Invalid("timeout", "%q is not a time such as 5s, and at most %s", app.Truncate(text), MaxWait)
 	}
 	return d, nil
 }
@@ -78,7 +79,7 @@ func (p params) wait() (time.Duration, error) {
 func pathID(r *http.Request) (crm.RecordID, error) {
 	id, err := crm.ParseRecordID(r.PathValue("id"))
 	if err != nil {
-		return id, invalid("id", "%q is not a record id: 36 characters, as 01890f3e-7c5a-7d2b-8e4f-0123456789ab", short(r.PathValue("id")))
+		return id, app.Invalid("id", "%q is not a record id: 36 characters, as 01890f3e-7c5a-7d2b-8e4f-0123456789ab", app.Truncate(r.PathValue("id")))
 	}
 	return id, nil
 }

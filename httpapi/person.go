@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/privacy"
@@ -111,10 +112,10 @@ func personOf(rd *store.Reader, names []string) (*privacy.Person, error) {
 	for _, name := range names {
 		e, id, err := rd.Schema().ParseSubject(strings.Replace(strings.TrimSpace(name), "/", ":", 1))
 		if err != nil {
-			return nil, under("of", err)
+			return nil, app.InParam("of", err)
 		}
 		if e.Name != "contact" && e.Name != "lead" {
-			return nil, invalid("of", "%s: a person is a contact or a lead", e.Name)
+			return nil, app.Invalid("of", "%s: a person is a contact or a lead", e.Name)
 		}
 		rec, err := rd.Record(e.ID, id)
 		if err != nil {
@@ -139,7 +140,7 @@ func (s *Server) exportPerson(w http.ResponseWriter, r *http.Request, caller Cal
 		if err := mayForget(rd); err != nil {
 			return 0, err
 		}
-		if err := caller.Himself(s.now()); err != nil {
+		if err := caller.RequireRecentLogin(s.now()); err != nil {
 			return 0, err
 		}
 		person, err := personOf(rd, strings.Split(q.text("of"), ","))
@@ -210,7 +211,7 @@ func (s *Server) erasePerson(w http.ResponseWriter, r *http.Request, caller Call
 		if err := mayForget(rd); err != nil {
 			return err
 		}
-		if err := caller.Himself(s.now()); err != nil {
+		if err := caller.RequireRecentLogin(s.now()); err != nil {
 			return err
 		}
 		rd, err := rd.As("cluster", access.Read, s.now()) // what he does not see is to be forgotten, too
@@ -247,33 +248,26 @@ func (s *Server) erasePerson(w http.ResponseWriter, r *http.Request, caller Call
 		return &crm.Error{Code: crm.CodeGuard, Op: "erase", Item: out.Blocks[0].Entity + " " + out.Blocks[0].Title, Message: out.Blocks[0].Why + "; end that first, or say force with a reason. A preview lists all that is under way"}
 	}
 	for _, req := range edits {
-		if err := s.decided(r.Context(), req); err != nil {
+		if err := s.decided(r.Context(), caller, req); err != nil {
 			return err
 		}
 	}
 	return writeJSON(w, http.StatusOK, out)
 }
 
-// decided makes an edit and waits until the masters have let it stand.
-func (s *Server) decided(ctx context.Context, req crm.Request) error {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+// decided commits an edit and waits until the masters have accepted it.
+func (s *Server) decided(ctx context.Context, caller Caller, req crm.Request) error {
+	ctx, cancel := context.WithTimeout(ctx, app.CommitTimeout)
 	defer cancel()
-	receipt, err := s.cfg.Node.Commit(ctx, req)
+	receipt, err := s.cfg.App.Commit(ctx, caller.Caller, req)
+	if err != nil || receipt.Outcome != nil {
+		return err
+	}
+	o, err := s.cfg.App.Await(ctx, receipt.Seq)
 	if err != nil {
 		return err
 	}
-	o := receipt.Outcome
-	if o == nil {
-		done, err := s.cfg.Node.Await(ctx, receipt.Seq)
-		if err != nil {
-			return err
-		}
-		o = &done
-	}
-	if !o.Stands() {
-		return &rejected{&crm.Error{Code: o.Code, Op: req.Intent, Message: o.Message}, *outcomeText(o)}
-	}
-	return nil
+	return app.Rejected(req.Intent, &o)
 }
 
 func forgotten(plan *privacy.Plan) Forgotten {
@@ -314,13 +308,13 @@ func (s *Server) personReceipt(w http.ResponseWriter, r *http.Request, caller Ca
 	}
 	id, err := crm.ParseRecordID(q.text("id"))
 	if err != nil {
-		return invalid("id", "%s", err.Error())
+		return app.Invalid("id", "%s", err.Error())
 	}
 	return s.answer(w, r, caller.Actor, "point", func(rd *store.Reader, p *page) (int, error) {
 		if err := mayForget(rd); err != nil {
 			return 0, err
 		}
-		_, erasure, err := liveRecord(rd, "erasure", id)
+		_, erasure, err := app.LiveRecord(rd, "erasure", id)
 		if crm.CodeOf(err) == crm.CodeNotFound {
 			err = &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "this is no erasure: name the one that `tradepost person erase` has printed, not the person; `tradepost record list erasure` shows them all"}
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/planfile"
 	"github.com/tradepost-crm/tradepost/rollout"
@@ -97,7 +98,7 @@ func readRollout(w http.ResponseWriter, r *http.Request, body shape) (o rollout.
 		return o, err
 	}
 	if o.Hold, err = time.ParseDuration(hold); err != nil || o.Hold < 0 || o.Hold > maxHold {
-		return o, invalid("hold", "%q is not a time such as 30s, from 0s to %s", short(hold), maxHold)
+		return o, app.Invalid("hold", "%q is not a time such as 30s, from 0s to %s", app.Truncate(hold), maxHold)
 	}
 	return o, nil
 }
@@ -110,7 +111,7 @@ func (s *Server) applyPlan(w http.ResponseWriter, r *http.Request, caller Caller
 	}
 	plan, err := planfile.Load(bytes.NewReader(text))
 	if err != nil {
-		return invalid("plan", "%v", err)
+		return app.Invalid("plan", "%v", err)
 	}
 	if err := s.cfg.Rollouts.Apply(r.Context(), caller.Actor, plan, o); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/signin"
@@ -58,12 +59,12 @@ func aboutBusiness(h handler) handler {
 
 // customerOf returns the customer who asks.
 func (s *Server) customerOf(r *http.Request, asks bool) (Caller, error) {
-	c := Caller{Address: addressOf(r)}
+	c := Caller{Caller: app.Caller{Channel: app.Portal}, Address: addressOf(r)}
 	who, x, err := s.cfg.Portal.Who(r.Context(), cookie(r, cookieCustomer), asks)
 	if err != nil {
 		return c, err
 	}
-	c.Actor, c.Session, c.Confirmed = access.CustomerActor(who.ID), x.ID, x.Confirmed
+	c.Actor, c.Session, c.AuthenticatedAt = access.CustomerActor(who.ID), x.ID, x.Confirmed
 	return c, nil
 }
 
@@ -141,7 +142,7 @@ func (s *Server) leavePortal(w http.ResponseWriter, r *http.Request, c Caller) e
 
 // setCustomerPassword answers POST /portal/api/v1/password. It needs a fresh proof, as by a new link.
 func (s *Server) setCustomerPassword(w http.ResponseWriter, r *http.Request, c Caller) error {
-	if err := c.Fresh(s.now()); err != nil {
+	if err := c.RequireRecentSession(s.now()); err != nil {
 		return err
 	}
 	var password string
@@ -221,7 +222,7 @@ func (s *Server) sweepPortal(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if s.cfg.Node.Ready() != nil { // it may not have its contacts yet
+		if s.cfg.App.Ready() != nil { // it may not have its contacts yet
 			continue
 		}
 		if err := s.cfg.Portal.Sweep(ctx); err != nil && ctx.Err() == nil {
@@ -267,8 +268,8 @@ func (s *Server) openPortal(r *http.Request, caller Caller) (crm.RecordID, error
 	}
 	req := crm.Request{Actor: caller.Actor, Intent: "contact.invite"}
 	open := false
-	f, err := s.readAs(r.Context(), caller.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		e, contact, err := liveRecord(rd, "contact", id)
+	_, err = s.readAs(r.Context(), caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+		e, contact, err := app.LiveRecord(rd, "contact", id)
 		if err != nil {
 			return err
 		}
@@ -297,13 +298,6 @@ func (s *Server) openPortal(r *http.Request, caller Caller) (crm.RecordID, error
 	if err := s.cfg.Portal.Forget(id.String()); err != nil { // it may have been closed to shut a thief out
 		return id, err
 	}
-	receipt, err := s.cfg.Node.Commit(r.Context(), req)
-	if err != nil {
-		return id, err
-	}
-	if o := receipt.Outcome; o != nil && !o.Stands() {
-		return id, &crm.Error{Code: o.Code, Op: req.Intent, Message: o.Message}
-	}
-	_, err = s.readOwn(r.Context(), caller.Actor, f.Timeline, receipt, func(*store.Reader) error { return nil })
+	_, err = s.cfg.App.Commit(r.Context(), caller.Caller, req)
 	return id, err
 }

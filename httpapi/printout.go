@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
@@ -26,23 +29,23 @@ type printout struct {
 // A printoutPart is one table. Without a title it goes by that of the printout.
 type printoutPart struct {
 	title string
-	asked Summary
+	asked api.Summary
 }
 
 // A printoutFinder reads what is to be printed, in the state of the records that is then counted.
 type printoutFinder func(*store.Reader, *web.Texts) (printout, error)
 
 func reportPrintout(rd *store.Reader, id crm.RecordID, texts *web.Texts) (printout, error) {
-	e, rec, err := liveRecord(rd, "saved_report", id)
+	e, rec, err := app.LiveRecord(rd, "saved_report", id)
 	if err != nil {
 		return printout{}, err
 	}
-	v := savedReport(e, rec)
+	v := reports.SavedOf(e, rec)
 	return printout{title: stockName(v.Name, v.By, texts), page: "/app/reports/" + v.ID, parts: []printoutPart{{asked: v.Summary()}}, sources: []*crm.Record{rec}}, nil
 }
 
 func dashboardPrintout(rd *store.Reader, id crm.RecordID, texts *web.Texts) (printout, error) {
-	e, rec, err := liveRecord(rd, "dashboard", id)
+	e, rec, err := app.LiveRecord(rd, "dashboard", id)
 	if err != nil {
 		return printout{}, err
 	}
@@ -69,11 +72,11 @@ func (s *Server) printed(ctx context.Context, actor string, find printoutFinder,
 	var p printout
 	var zone *time.Location
 	var sheets []*reportfile.Sheet
-	f, err := s.readAs(ctx, actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
+	f, err := s.readAs(ctx, actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		if p, err = find(rd, texts); err != nil {
 			return err
 		}
-		if zone, err = zoneOf(rd, actor); err != nil {
+		if zone, err = reports.UserZone(rd, actor); err != nil {
 			return err
 		}
 		sheets, err = s.sheets(ctx, rd, actor, p.parts, texts)
@@ -110,7 +113,7 @@ func (s *Server) sheets(ctx context.Context, rd *store.Reader, actor string, par
 }
 
 func (s *Server) sheet(ctx context.Context, rd *store.Reader, actor string, part printoutPart, texts *web.Texts) (*reportfile.Sheet, error) {
-	e, err := entityOf(rd.Schema(), part.asked.Entity)
+	e, err := app.EntityOf(rd.Schema(), part.asked.Entity)
 	if err != nil {
 		return nil, err
 	}
@@ -121,15 +124,15 @@ func (s *Server) sheet(ctx context.Context, rd *store.Reader, actor string, part
 	if may.Schema().Entity(e.Name) == nil {
 		return nil, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you write these records into a file; ask who may, or an administrator"}
 	}
-	done, err := s.summarise(ctx, rd, actor, part.asked)
+	done, err := reports.Run(ctx, s.columns, rd, actor, part.asked, s.now())
 	if err != nil {
 		return nil, err
 	}
-	if err := exportable(ctx, rd, may, done.def); err != nil {
+	if err := exportable(ctx, rd, may, done.Def); err != nil {
 		return nil, err
 	}
 	v := &view{rd: rd, titles: map[crm.RecordID]string{}}
-	sheet := reportfile.New(part.title, done.def, done.Result, texts, v.title)
+	sheet := reportfile.New(part.title, done.Def, done.Result, texts, v.title)
 	return sheet, v.err
 }
 

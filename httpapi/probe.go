@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/wan"
@@ -95,15 +96,15 @@ func (s *Server) wanHistory(p *probe.Prober, _ http.ResponseWriter, r *http.Requ
 	if text := q.text("last"); text != "" {
 		last, err := time.ParseDuration(text)
 		if err != nil || last <= 0 {
-			return nil, invalid("last", "%q is not a time such as 24h", short(text))
+			return nil, app.Invalid("last", "%q is not a time such as 24h", app.Truncate(text))
 		}
 		since = s.now().Add(-last)
 	}
 	links := p.History(q.text("from"), q.text("to"), since)
 	for _, end := range []string{"from", "to"} {
 		if m := p.Matrix(); len(links) == 0 && q.text(end) != "" && len(m.Sites) > 0 {
-			if _, err := m.Find(short(q.text(end))); err != nil {
-				return nil, invalid(end, "%v", err)
+			if _, err := m.Find(app.Truncate(q.text(end))); err != nil {
+				return nil, app.Invalid(end, "%v", err)
 			}
 		}
 	}
@@ -135,7 +136,7 @@ func wanImport(p *probe.Prober, w http.ResponseWriter, r *http.Request) (any, er
 		return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("more than %d bytes", probe.MaxImport)}
 	}
 	if err != nil || len(csv) == 0 {
-		return nil, invalid("body", "want a whole CSV file of round trips")
+		return nil, app.Invalid("body", "want a whole CSV file of round trips")
 	}
 	return nil, p.Import(r.Context(), string(csv))
 }

@@ -1,16 +1,14 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/backup"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
@@ -25,7 +23,6 @@ import (
 const (
 	CodeMethod    crm.Code = "method_not_allowed"     // the path exists, the method does not fit it
 	CodeMediaType crm.Code = "unsupported_media_type" // a body that is not application/json
-	CodeStepUp    crm.Code = "step_up_required"       // the session's last proof of who its user is is too old for this
 )
 
 // statuses is the one table of codes and HTTP statuses. A code that is not in
@@ -78,7 +75,7 @@ var statuses = map[crm.Code]int{
 	audit.CodeUnavailable:   http.StatusServiceUnavailable,
 	CodeNotServing:          http.StatusServiceUnavailable,
 	CodeRestarting:          http.StatusServiceUnavailable,
-	CodeStepUp:              http.StatusForbidden,
+	app.CodeStepUp:          http.StatusForbidden,
 	CodeTooMuch:             http.StatusTooManyRequests,
 	seal.CodeNoKeys:         http.StatusServiceUnavailable,
 	seal.CodeForgotten:      http.StatusGone,
@@ -134,7 +131,7 @@ func (r *rejected) Unwrap() error { return r.cause }
 
 // problemOf returns the answer to err. What is internal is not told: the log has it.
 func problemOf(err error) Problem {
-	e := personal(err)
+	e := app.ErrorOf(err)
 	status, ok := statuses[e.Code]
 	if !ok {
 		status = http.StatusInternalServerError
@@ -144,27 +141,10 @@ func problemOf(err error) Problem {
 	if e.Code == crm.CodeInternal {
 		p.Detail, p.Op, p.Item = "a fault of this node; its log tells more under the request id", "", ""
 	}
-	if r, ok := errors.AsType[*rejected](err); ok {
-		p.Outcome = &r.outcome
+	if r, ok := errors.AsType[*app.Rejection](err); ok {
+		p.Outcome = outcomeText(&r.Outcome)
 	}
 	return p
-}
-
-// personal returns the error for people in err's chain, or what stands for it.
-func personal(err error) crm.Error {
-	if e, ok := errors.AsType[*crm.Error](err); ok {
-		return *e
-	}
-	if e, ok := errors.AsType[*auth.Error](err); ok {
-		return crm.Error{Code: crm.CodeInvalid, Item: e.Code, Message: e.Msg}
-	}
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
-		return crm.Error{Code: crm.CodeTimeout, Message: "this took longer than a request may; an edit already taken will be decided"}
-	case errors.Is(err, context.Canceled):
-		return crm.Error{Code: crm.CodeUnavailable, Message: "the request ended early: the client left, or this node is stopping"}
-	}
-	return crm.Error{Code: crm.CodeInternal}
 }
 
 func title(code crm.Code) string {
@@ -202,11 +182,6 @@ func (s *Server) fail(w *recorder, r *http.Request, err error) {
 	}
 	w.WriteHeader(p.Status)
 	w.Write(append(body, '\n'))
-}
-
-// invalid is the error of one parameter, header or member.
-func invalid(item, format string, args ...any) error {
-	return &crm.Error{Code: crm.CodeInvalid, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
 // err returns the problem as the error it was made of.

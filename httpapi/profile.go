@@ -8,6 +8,7 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -29,7 +30,7 @@ func profile(w http.ResponseWriter, r *http.Request, _ Caller) error {
 		unhurried(w)
 		err = profileCPU(r.Context(), &b, q.text("duration"))
 	default:
-		err = invalid("kind", "%q is not cpu, goroutine or heap", short(kind))
+		err = app.Invalid("kind", "%q is not cpu, goroutine or heap", app.Truncate(kind))
 	}
 	if err != nil {
 		return err
@@ -42,7 +43,7 @@ func profile(w http.ResponseWriter, r *http.Request, _ Caller) error {
 func profileCPU(ctx context.Context, w io.Writer, duration string) error {
 	d, err := time.ParseDuration(duration)
 	if err != nil || d <= 0 || d > MaxProfile {
-		return invalid("duration", "%q is not a time such as 10s, and at most %s", short(duration), MaxProfile)
+		return app.Invalid("duration", "%q is not a time such as 10s, and at most %s", app.Truncate(duration), MaxProfile)
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: "another profile is being taken; wait until it has ended", Err: err}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -23,7 +24,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, caller Caller) erro
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "point", func(rd *store.Reader, p *page) (int, error) {
-		e, rec, err := liveRecord(rd, r.PathValue("entity"), id)
+		e, rec, err := app.LiveRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return 1, err
 		}
@@ -39,60 +40,23 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, caller Caller) erro
 	})
 }
 
-// liveRecord returns a record that is there and not deleted.
-func liveRecord(rd *store.Reader, entity string, id crm.RecordID) (*crm.Entity, *crm.Record, error) {
-	e, rec, err := anyRecord(rd, entity, id)
-	if err == nil && rec.Deleted && rec.Erased() {
-		return e, rec, &crm.Error{Code: crm.CodeErased, Item: id.String(), Message: "the " + strings.ToLower(e.Label) + " was erased, because the person asked for that; nothing brings it back"}
-	}
-	if err == nil && rec.Deleted {
-		err = &crm.Error{Code: crm.CodeDeleted, Item: id.String(), Message: "the " + strings.ToLower(e.Label) + " was deleted; restore it with POST …/restore"}
-	}
-	return e, rec, err
-}
-
-// anyRecord returns a record that is there, even deleted; of one that was merged, the one
-// that stands for it.
-func anyRecord(rd *store.Reader, entity string, id crm.RecordID) (*crm.Entity, *crm.Record, error) {
-	e, err := entityOf(rd.Schema(), entity)
-	if err != nil {
-		return nil, nil, err
-	}
-	rec, err := standing(rd, e, id)
-	if err == nil && rec == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "this node holds no such " + strings.ToLower(e.Label)}
-	}
-	return e, rec, err
-}
-
-func standing(rd *store.Reader, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
-	rec, err := rd.Record(e.ID, id)
-	if err != nil || rec != nil && !rec.Deleted {
-		return rec, err
-	}
-	if kept, err := crm.Survivor(rd.Record, e.ID, id); kept != nil || err != nil {
-		return kept, err
-	}
-	return rec, nil
-}
-
 // viewOf reads fields= and expand=.
 func viewOf(rd *store.Reader, e *crm.Entity, q params) (*view, error) {
 	v := &view{rd: rd}
 	var err error
 	if v.fields, err = query.ParseFields(e, q.text("fields")); err != nil {
-		return v, under("fields", err)
+		return v, app.InParam("fields", err)
 	}
 	if q.text("expand") == "*" {
 		v.every = true
 		return v, nil
 	}
 	if v.expand, err = query.ParseFields(e, q.text("expand")); err != nil {
-		return v, under("expand", err)
+		return v, app.InParam("expand", err)
 	}
 	for _, f := range v.expand {
 		if f.Kind != crm.Link {
-			return v, invalid("expand", "%s is no link but of kind %s", f.Name, f.Kind)
+			return v, app.Invalid("expand", "%s is no link but of kind %s", f.Name, f.Kind)
 		}
 	}
 	return v, nil
@@ -105,7 +69,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request, caller Caller) err
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		e, err := entityOf(rd.Schema(), r.PathValue("entity"))
+		e, err := app.EntityOf(rd.Schema(), r.PathValue("entity"))
 		if err != nil {
 			return 0, err
 		}
@@ -148,10 +112,10 @@ func listOf(schema *crm.Schema, e *crm.Entity, q params, find query.Finder) (que
 	l := query.List{Entity: e, Cursor: q.text("cursor")}
 	var err error
 	if l.Where, err = query.ParseSealed(schema, e, q.text("filter"), find); err != nil {
-		return l, under("filter", err)
+		return l, app.InParam("filter", err)
 	}
 	if l.Sort, err = query.ParseSort(e, q.text("sort")); err != nil {
-		return l, under("sort", err)
+		return l, app.InParam("sort", err)
 	}
 	if l.Offset, err = q.limit("offset", math.MaxInt32); err != nil {
 		return l, err
@@ -165,7 +129,7 @@ func listOf(schema *crm.Schema, e *crm.Entity, q params, find query.Finder) (que
 func listEach(rd *store.Reader, l query.List, by, filter string, find query.Finder) (all store.Page, err error) {
 	f := l.Entity.Field(by)
 	if f == nil || f.Kind != crm.Choice {
-		return all, invalid("each", "%q is no choice field of %s", short(by), l.Entity.Name)
+		return all, app.Invalid("each", "%q is no choice field of %s", app.Truncate(by), l.Entity.Name)
 	}
 	conditions := []string{by + " == null"}
 	for _, o := range f.Options {
@@ -176,7 +140,7 @@ func listEach(rd *store.Reader, l query.List, by, filter string, find query.Find
 			condition = "(" + filter + ") && " + condition
 		}
 		if l.Where, err = query.ParseSealed(rd.Schema(), l.Entity, condition, find); err != nil {
-			return all, under("filter", err)
+			return all, app.InParam("filter", err)
 		}
 		found, err := rd.List(l)
 		if err != nil {
@@ -225,16 +189,6 @@ func appendList(rd *store.Reader, p *page, l query.List, found store.Page, v *vi
 	return v.err
 }
 
-// under puts the parameter's name before the place an error names: "filter 1:7".
-func under(param string, err error) error {
-	e := personal(err)
-	if e.Code == crm.CodeInternal {
-		return err
-	}
-	e.Item = strings.TrimSpace(param + " " + e.Item)
-	return &e
-}
-
 // maxHits bounds a search.
 const maxHits = 100
 
@@ -253,7 +207,7 @@ func (s *Server) search(w http.ResponseWriter, r *http.Request, caller Caller) e
 	}
 	text := q.text("q")
 	if len(text) > 200 || len(crm.Words(text)) == 0 {
-		return invalid("q", "want at least one letter or digit to search for, and at most 200 bytes")
+		return app.Invalid("q", "want at least one letter or digit to search for, and at most 200 bytes")
 	}
 	return s.answer(w, r, caller.Actor, "search", func(rd *store.Reader, p *page) (int, error) {
 		within, err := searched(rd.Schema(), q.text("entity"))
@@ -284,7 +238,7 @@ func searched(schema *crm.Schema, text string) ([]*crm.Entity, error) {
 	}
 	var out []*crm.Entity
 	for _, name := range list {
-		e, err := entityOf(schema, strings.TrimSpace(name))
+		e, err := app.EntityOf(schema, strings.TrimSpace(name))
 		if err != nil {
 			return nil, err
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -83,7 +84,7 @@ func TestMetrics_Lint(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]uint64{"tradepost_http_request_duration_seconds": 7, "tradepost_http_request_size_bytes": 1, "tradepost_query_duration_seconds": 5,
-		"tradepost_query_rows_scanned": 5, "tradepost_report_duration_seconds": 1, "tradepost_read_staleness_seconds": 6} {
+		"tradepost_query_rows_scanned": 5, "tradepost_report_duration_seconds": 1, "tradepost_read_staleness_seconds": 5} {
 		if seen[name] != want {
 			t.Errorf("%s has %d samples, want %d", name, seen[name], want)
 		}
@@ -138,19 +139,22 @@ func declaredCodes(t *testing.T) []crm.Code {
 // What is internal is logged, not told.
 func TestFailures(t *testing.T) {
 	for name, tc := range map[string]struct {
-		node   func(Node) Node
+		node   func(app.Node) app.Node
 		status int
 		code   string
 		after  bool
 	}{
-		"panic":     {func(n Node) Node { return panicky{n} }, 500, "internal", false},
-		"plain":     {func(n Node) Node { return broken{n, errPlain} }, 500, "internal", false},
-		"disk full": {func(n Node) Node { return broken{n, &crm.Error{Code: crm.CodeDiskFull, Message: "no room"}} }, 507, "disk_full", false},
-		"no data":   {func(n Node) Node { return broken{n, &crm.Error{Code: crm.CodeUnavailable, Message: "no data yet"}} }, 503, "unavailable", true},
-		"corrupt":   {func(n Node) Node { return broken{n, &crm.Error{Code: crm.CodeCorrupt, Message: "checksum"}} }, 500, "corrupt", false},
+		"panic":     {func(n app.Node) app.Node { return panicky{n} }, 500, "internal", false},
+		"plain":     {func(n app.Node) app.Node { return broken{n, errPlain} }, 500, "internal", false},
+		"disk full": {func(n app.Node) app.Node { return broken{n, &crm.Error{Code: crm.CodeDiskFull, Message: "no room"}} }, 507, "disk_full", false},
+		"no data": {func(n app.Node) app.Node {
+			return broken{n, &crm.Error{Code: crm.CodeUnavailable, Message: "no data yet"}}
+		}, 503, "unavailable", true},
+		"corrupt": {func(n app.Node) app.Node { return broken{n, &crm.Error{Code: crm.CodeCorrupt, Message: "checksum"}} }, 500, "corrupt", false},
 	} {
 		var log strings.Builder
-		s := newSite(t, func(c *Config) { c.Node, c.Logger = tc.node(c.Node), logTo(&log) })
+		s := newSite(t, func(c *Config) { c.Logger = logTo(&log) })
+		s.server.cfg.App = s.app(tc.node(s.desk), nil)
 		resp, body := s.send(t, scenario{method: "GET", path: "/api/v1/account"})
 		if resp.StatusCode != tc.status || strings.Contains(body, "/secret") || strings.Contains(body, "boom") {
 			t.Errorf("%s: %d %s", name, resp.StatusCode, body)
@@ -170,7 +174,7 @@ func TestFailures(t *testing.T) {
 
 func TestNew_RefusesHalfAConfig(t *testing.T) {
 	for _, cut := range []func(*Config){
-		func(c *Config) { c.Node = nil }, func(c *Config) { c.Role = "boss" }, func(c *Config) { c.Authenticate = nil },
+		func(c *Config) { c.App = nil }, func(c *Config) { c.Role = "boss" }, func(c *Config) { c.Authenticate = nil },
 		func(c *Config) { c.Status = nil }, func(c *Config) { c.Registry = nil },
 	} {
 		cfg := newSite(t, nil).server.cfg

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/seal"
 	"github.com/tradepost-crm/tradepost/store"
@@ -33,7 +34,7 @@ func (s *Server) recovery(w http.ResponseWriter, r *http.Request, caller Caller)
 		return err
 	}
 	if strings.TrimSpace(r.Header.Get(headerReason)) == "" {
-		return invalid(headerReason, "say who has asked for the key, and why; it is kept with your name")
+		return app.Invalid(headerReason, "say who has asked for the key, and why; it is kept with your name")
 	}
 	ring := s.cfg.Keys.Ring()
 	if !ring.Whole() {
@@ -45,7 +46,7 @@ func (s *Server) recovery(w http.ResponseWriter, r *http.Request, caller Caller)
 	}
 	var node *crm.Record
 	if _, err := s.read(r, caller.Actor, func(rd *store.Reader) (err error) {
-		_, node, err = liveRecord(rd, "node", id)
+		_, node, err = app.LiveRecord(rd, "node", id)
 		return err
 	}); err != nil {
 		return err

@@ -10,12 +10,10 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// maxRead bounds how long a read waits to meet its demand.
-const maxRead = 10 * time.Second
 
 // writeJSON answers with v where speed does not matter.
 func writeJSON(w http.ResponseWriter, status int, v any) error {
@@ -66,17 +64,9 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, actor, kind stri
 	return nil
 }
 
-// readAs calls fn with what the actor sees of a state that meets the demand, and may do the
-// action with. All of this package that reads records does it here, so that no way to them can
-// forget who asks.
-func (s *Server) readAs(ctx context.Context, actor string, to access.Action, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	return s.cfg.Node.Read(ctx, d, func(rd *store.Reader) error {
-		seen, err := rd.As(actor, to, s.now())
-		if err != nil {
-			return err
-		}
-		return fn(seen)
-	})
+// readAs reads what the actor sees of a state that meets the demand.
+func (s *Server) readAs(ctx context.Context, actor string, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
+	return s.cfg.App.Read(ctx, app.Caller{Actor: actor}, d, fn)
 }
 
 // limited reports whether anything is kept from the actor.
@@ -84,7 +74,7 @@ func (s *Server) limited(ctx context.Context, actor string) (is bool, err error)
 	if !access.Asks(actor) {
 		return false, nil // who mends a node can do that when it cannot be read
 	}
-	_, err = s.readAs(ctx, actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error { is = rd.Limited(); return nil })
+	_, err = s.readAs(ctx, actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error { is = rd.Limited(); return nil })
 	return is || access.IsConnector(actor), err
 }
 
@@ -94,13 +84,7 @@ func (s *Server) read(r *http.Request, actor string, fn func(*store.Reader) erro
 	if err != nil {
 		return crm.Freshness{}, err
 	}
-	ctx := r.Context()
-	if d.Level != crm.Local {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, maxRead)
-		defer cancel()
-	}
-	f, err := s.readAs(ctx, actor, access.Read, d, fn)
+	f, err := s.readAs(r.Context(), actor, d, fn)
 	if err != nil {
 		if d.Level == crm.Bounded && crm.CodeOf(err) == crm.CodeStale {
 			s.metrics.bounded.Inc()

@@ -1,21 +1,18 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"strconv"
-	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// maxReportRows bounds the rows of an answer.
-const maxReportRows = 10_000
 
 // A ReportText is a report's result as the API writes it. Values are written as
 // in records, dates of a bucket by its first day.
@@ -64,138 +61,33 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request, caller Caller) e
 	}
 	return caller.while(r.Context(), func(ctx context.Context) error {
 		return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
-			done, err := s.summarise(ctx, rd, caller.Actor, asked)
+			done, err := reports.Run(ctx, s.columns, rd, caller.Actor, asked, s.now())
 			if err != nil {
 				return 0, err
 			}
 			v := &view{rd: rd, every: asked.Titles}
-			p.body = done.append(p.body, v)
+			p.body = appendReport(p.body, done, v)
 			return done.Scanned, v.err
 		})
 	})
 }
 
-func summaryOf(q params) (Summary, error) {
-	out := Summary{Entity: q.text("entity"), Group: q.text("group"), Measure: q.text("measure"), Filter: q.text("filter"), Period: q.text("period"), Sort: q.text("sort"),
+func summaryOf(q params) (api.Summary, error) {
+	out := api.Summary{Entity: q.text("entity"), Group: q.text("group"), Measure: q.text("measure"), Filter: q.text("filter"), Period: q.text("period"), Sort: q.text("sort"),
 		Titles: q.text("expand") == "*", Currency: q.text("currency"), RateDate: q.text("rate_date")}
 	var err error
-	if out.Limit, err = q.limit("limit", maxReportRows); err != nil {
+	if out.Limit, err = q.limit("limit", reports.MaxRows); err != nil {
 		return out, err
 	}
 	if expand := q.text("expand"); expand != "" && expand != "*" {
-		return out, invalid("expand", "%q is not *: a report shows all its links with a title, or none", short(expand))
+		return out, app.Invalid("expand", "%q is not *: a report shows all its links with a title, or none", app.Truncate(expand))
 	}
 	return out, nil
 }
 
-// A summary is a report that was computed.
-type summary struct {
-	*report.Result
-	def    *report.Report
-	filter string      // with the period
-	before []crm.Value // totals of the period before, if there is one and nothing is grouped
-}
-
-// reportTexts are the parameters whose texts package report reads, by what it says it did.
-var reportTexts = map[string]string{"parse groups": "group", "parse measures": "measure", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
-
-// parse reads a report as the actor may have it, and the filter of the period before.
-func (s *Server) parse(rd *store.Reader, actor string, q Summary) (out summary, before string, err error) {
-	if q.Entity == "" {
-		return out, "", invalid("entity", "name the entity whose records are counted")
-	}
-	if q.RateDate != "" && q.Currency == "" {
-		return out, "", invalid("rate_date", "name the currency that amounts are to be shown in")
-	}
-	e, err := entityOf(rd.Schema(), q.Entity)
-	if err != nil {
-		return out, "", err
-	}
-	if _, err := query.Parse(rd.Schema(), e, q.Filter); err != nil {
-		return out, "", under("filter", err) // at the column that its author counts
-	}
-	zone, err := zoneOf(rd, actor)
-	if err != nil {
-		return out, "", err
-	}
-	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, s.now().In(zone))
-	if err != nil {
-		return out, "", atParam(err)
-	}
-	out.filter = report.Both(q.Filter, period.Now)
-	if out.def, err = report.Parse(rd.Schema(), e, q.Group, q.Measure, out.filter, q.Sort, cmp.Or(q.Limit, maxReportRows)); err != nil {
-		return out, "", atParam(err)
-	}
-	if q.Currency != "" {
-		if err := out.def.Convert(rd.Schema(), q.Currency, q.RateDate); err != nil {
-			return out, "", atParam(err)
-		}
-	}
-	if period.Before == "" || len(out.def.Groups) > 0 {
-		return out, "", nil
-	}
-	return out, report.Both(q.Filter, period.Before), nil
-}
-
-// atParam puts the parameter before the place that an error of package report names.
-func atParam(err error) error {
-	if param := reportTexts[personal(err).Op]; param != "" {
-		return under(param, err)
-	}
-	return err
-}
-
-// zoneOf returns the time zone of a user, UTC if it is not known.
-func zoneOf(rd *store.Reader, actor string) (*time.Location, error) {
-	e := rd.Schema().Entity("user")
-	if e == nil || e.Field("email") == nil || e.Field("time_zone") == nil {
-		return time.UTC, nil
-	}
-	id, ok, err := rd.Lookup(e, e.Field("email"), crm.TextValue(actor))
-	if !ok || err != nil {
-		return time.UTC, err
-	}
-	rec, err := rd.Record(e.ID, id)
-	if rec == nil || err != nil {
-		return time.UTC, err
-	}
-	zone, err := time.LoadLocation(rec.Value(e.Field("time_zone").ID).Str())
-	if err != nil {
-		return time.UTC, nil
-	}
-	return zone, nil
-}
-
-// summarise computes a report from what the actor sees.
-func (s *Server) summarise(ctx context.Context, rd *store.Reader, actor string, q Summary) (summary, error) {
-	out, before, err := s.parse(rd, actor, q)
-	if err != nil {
-		return out, err
-	}
-	if out.Result, err = s.columns.Run(ctx, rd, out.def); err != nil {
-		return out, err
-	}
-	if q.Limit > 0 {
-		out.Omitted = 0 // who asks for the first ten misses nothing
-	}
-	if before == "" {
-		return out, nil
-	}
-	past := *out.def
-	if past.Where, err = query.Parse(rd.Schema(), past.Entity, before); err != nil {
-		return out, err
-	}
-	result, err := s.columns.Run(ctx, rd, &past)
-	if err != nil {
-		return out, err
-	}
-	out.before = result.Totals
-	return out, nil
-}
-
-// append writes a ReportText, with its links as v shows them.
-func (result summary) append(dst []byte, v *view) []byte {
-	groups := result.def.Groups
+// appendReport writes a ReportText, with its links as v shows them.
+func appendReport(dst []byte, result reports.Result, v *view) []byte {
+	groups := result.Def.Groups
 	columns := make([]ColumnText, 0, len(result.Columns))
 	for _, c := range result.Columns {
 		text := ColumnText{Name: c.Name, Kind: c.Kind.String()}
@@ -222,13 +114,13 @@ func (result summary) append(dst []byte, v *view) []byte {
 	if result.Omitted > 0 {
 		dst = strconv.AppendInt(append(dst, `,"omitted":`...), int64(result.Omitted), 10)
 	}
-	if result.filter != "" {
-		dst = appendString(append(dst, `,"filter":`...), result.filter)
+	if result.Filter != "" {
+		dst = appendString(append(dst, `,"filter":`...), result.Filter)
 	}
-	if result.before != nil {
-		dst = appendRow(append(dst, `,"before":`...), result.before, groups, v)
+	if result.Before != nil {
+		dst = appendRow(append(dst, `,"before":`...), result.Before, groups, v)
 	}
-	if in := result.def.In; in != nil {
+	if in := result.Def.In; in != nil {
 		dst = appendString(append(dst, `,"rate_date":`...), in.Date.String())
 		dst = appendUnrated(dst, result.Unrated)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -24,7 +26,7 @@ func TestReport_InOneCurrency(t *testing.T) {
 		{"order", "sum(total)", "required_date", `[["EUR",{"amount":"315.00","currency":"EUR"}]] required_date [{AUD 1 2026-11-10 2026-11-10}]`},
 		{"order_line", "sum(quantity*unit_price)", "", `[["EUR",{"amount":"324.00","currency":"EUR"}]] order.order_date [{AUD 1 2026-10-10 2026-10-10}]`},
 	} {
-		r, _, err := s.client.Report(t.Context(), Summary{Entity: c.entity, Measure: c.measure, Currency: "EUR", RateDate: c.date})
+		r, _, err := s.client.Report(t.Context(), api.Summary{Entity: c.entity, Measure: c.measure, Currency: "EUR", RateDate: c.date})
 		must(t, err)
 		rows, err := json.Marshal(r.Rows)
 		must(t, err)
@@ -38,9 +40,9 @@ func TestReport_InOneCurrency(t *testing.T) {
 
 func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
 	s := newSite(t, nil)
-	for n := 0; n < maxReportRows+2; {
+	for n := 0; n < reports.MaxRows+2; {
 		m := MutationText{Intent: "test"}
-		for ; n < maxReportRows+2 && len(m.Ops) < 250; n++ {
+		for ; n < reports.MaxRows+2 && len(m.Ops) < 250; n++ {
 			name := fmt.Appendf(nil, `"p%d"`, n)
 			m.Ops = append(m.Ops, crm.OpText{Op: "create", Entity: "product", Fields: map[string]json.RawMessage{"name": name, "code": name}})
 		}
@@ -48,7 +50,7 @@ func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
 		must(t, err)
 	}
 	for limit, want := range map[int]int{0: 2, 10: 0} {
-		r, _, err := s.client.Report(t.Context(), Summary{Entity: "product", Group: "name", Measure: "count", Limit: limit})
+		r, _, err := s.client.Report(t.Context(), api.Summary{Entity: "product", Group: "name", Measure: "count", Limit: limit})
 		must(t, err)
 		if r.Omitted != want {
 			t.Errorf("with limit %d it has %d rows and omits %d, want %d", limit, len(r.Rows), r.Omitted, want)

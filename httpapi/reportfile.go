@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
@@ -51,7 +53,7 @@ func (s *Server) dashboardFile(w http.ResponseWriter, r *http.Request, caller Ca
 func (s *Server) sendFile(w http.ResponseWriter, r *http.Request, caller Caller, q params, find printoutFinder) error {
 	format := q.text("format")
 	if reportTypes[format] == "" {
-		return invalid("format", "%q is not csv or pdf", short(format))
+		return app.Invalid("format", "%q is not csv or pdf", app.Truncate(format))
 	}
 	return caller.while(r.Context(), func(ctx context.Context) error {
 		_, b, err := s.printed(ctx, caller.Actor, find, format, web.In(languages(r, q.text("language"))...))
@@ -66,8 +68,8 @@ func (s *Server) sendFile(w http.ResponseWriter, r *http.Request, caller Caller,
 }
 
 // ReportFile writes a report into w as a file: csv or pdf.
-func (c *Client) ReportFile(ctx context.Context, v SavedReport, format, language string, w io.Writer) error {
-	q := v.Summary().query()
+func (c *Client) ReportFile(ctx context.Context, v api.SavedReport, format, language string, w io.Writer) error {
+	q := summaryQuery(v.Summary())
 	q.Del("expand")
 	for name, text := range map[string]string{"format": format, "title": v.Name, "language": language} {
 		set(q, name, text)
@@ -81,8 +83,8 @@ func (c *Client) ReportFile(ctx context.Context, v SavedReport, format, language
 	return err
 }
 
-// query returns the parameters of a report.
-func (s Summary) query() url.Values {
+// summaryQuery returns the parameters of a report.
+func summaryQuery(s api.Summary) url.Values {
 	q := url.Values{"entity": {s.Entity}}
 	for name, text := range map[string]string{"group": s.Group, "measure": s.Measure, "filter": s.Filter, "sort": s.Sort, "currency": s.Currency, "rate_date": s.RateDate, "period": s.Period} {
 		set(q, name, text)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -33,7 +34,7 @@ func (s *Server) reveal(w http.ResponseWriter, r *http.Request, caller Caller) e
 		return err
 	}
 	if reason = strings.TrimSpace(reason); reason == "" || len(reason) > maxReason {
-		return invalid("reason", "say in 1 to %d bytes why you have to see it; it is kept with your name", maxReason)
+		return app.Invalid("reason", "say in 1 to %d bytes why you have to see it; it is kept with your name", maxReason)
 	}
 	id, err := pathID(r)
 	if err != nil {
@@ -43,19 +44,19 @@ func (s *Server) reveal(w http.ResponseWriter, r *http.Request, caller Caller) e
 	var f *crm.Field
 	var rec *crm.Record
 	_, err = s.read(r, caller.Actor, func(rd *store.Reader) (err error) {
-		if e, rec, err = liveRecord(rd, r.PathValue("entity"), id); err != nil {
+		if e, rec, err = app.LiveRecord(rd, r.PathValue("entity"), id); err != nil {
 			return err
 		}
 		if f = e.Field(name); f == nil {
-			return unknownField(e, name)
+			return app.UnknownField(e, name)
 		}
 		if f.Kind != crm.Sealed {
-			return invalid("field", "%s is not sealed; it is shown with the record", short(name))
+			return app.Invalid("field", "%s is not sealed; it is shown with the record", app.Truncate(name))
 		}
 		if err := mayReveal(rd, e, rec.ID); err != nil {
 			return err
 		}
-		if err := caller.Himself(s.now()); err != nil || rec.Value(f.ID).IsNull() {
+		if err := caller.RequireRecentLogin(s.now()); err != nil || rec.Value(f.ID).IsNull() {
 			return err
 		}
 		return s.cfg.Keys.Edge(rd, "").Belongs(e.ID, rec.ID, rec.Value(f.ID))

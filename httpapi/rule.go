@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"net/http"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
@@ -98,7 +100,7 @@ func (t RuleText) records(rd *store.Reader, e *crm.Entity) iter.Seq2[*crm.Record
 		if t.Record != "" {
 			id, err := crm.ParseRecordID(t.Record)
 			if err != nil {
-				yield(nil, invalid("record", "%q is no id", short(t.Record)))
+				yield(nil, app.Invalid("record", "%q is no id", app.Truncate(t.Record)))
 				return
 			}
 			rec, err := rd.Record(e.ID, id)
@@ -109,7 +111,7 @@ func (t RuleText) records(rd *store.Reader, e *crm.Entity) iter.Seq2[*crm.Record
 			return
 		}
 		if t.Last < 0 || t.Last > query.MaxLimit {
-			yield(nil, invalid("last", "want 1 to %d", query.MaxLimit))
+			yield(nil, app.Invalid("last", "want 1 to %d", query.MaxLimit))
 			return
 		}
 		page, err := rd.List(query.List{Entity: e, Sort: []query.Key{{Field: e.FieldByID(crm.FieldIDField), Desc: true}}, Limit: t.Last})
@@ -144,13 +146,13 @@ func (s *Server) applyRule(w http.ResponseWriter, r *http.Request, caller Caller
 		return err
 	}
 	var out RuleApplied
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) (err error) {
+	ed, err := s.plan(w, r, caller, func(rd *store.Reader, ed *edit) (err error) {
 		ed.Intent = "rule.apply"
 		ed.Ops, out, err = stale(rd, name, cursor)
 		return err
 	})
 	if err == nil && len(ed.Ops) > 0 {
-		out.Kept, err = s.decideAnew(r.Context(), ed.Request)
+		out.Kept, err = s.decideAnew(r.Context(), caller, ed.Request)
 		out.Changed -= out.Kept
 	}
 	if err != nil {
@@ -161,9 +163,10 @@ func (s *Server) applyRule(w http.ResponseWriter, r *http.Request, caller Caller
 
 // decideAnew commits the request, by halves where a record in it would break a rule, and
 // returns how many do.
-func (s *Server) decideAnew(ctx context.Context, req crm.Request) (int, error) {
-	receipt, err := s.cfg.Node.Commit(ctx, req)
-	broken := crm.CodeOf(err) == crm.CodeRule || err == nil && receipt.Outcome != nil && !receipt.Outcome.Stands()
+func (s *Server) decideAnew(ctx context.Context, caller Caller, req crm.Request) (int, error) {
+	_, err := s.cfg.App.Commit(ctx, caller.Caller, req)
+	_, rejected := errors.AsType[*app.Rejection](err)
+	broken := rejected || crm.CodeOf(err) == crm.CodeRule
 	switch {
 	case !broken:
 		return 0, err
@@ -172,11 +175,11 @@ func (s *Server) decideAnew(ctx context.Context, req crm.Request) (int, error) {
 	}
 	one, two := req, req
 	one.Ops, two.Ops = req.Ops[:len(req.Ops)/2], req.Ops[len(req.Ops)/2:]
-	kept, err := s.decideAnew(ctx, one)
+	kept, err := s.decideAnew(ctx, caller, one)
 	if err != nil {
 		return kept, err
 	}
-	more, err := s.decideAnew(ctx, two)
+	more, err := s.decideAnew(ctx, caller, two)
 	return kept + more, err
 }
 

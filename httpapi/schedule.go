@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
@@ -46,18 +47,13 @@ type schedule struct {
 func scheduleOf(e *crm.Entity, r *crm.Record) schedule {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
 	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), author: r.Value(crm.FieldCreatedBy).Str(), every: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
-		to: addresses(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), last: value("last_run"),
+		to: reports.Recipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), last: value("last_run"),
 		made: r.Value(crm.FieldCreatedAt).Time()}
 	var err error
 	if out.zone, err = time.LoadLocation(value("time_zone").Str()); err != nil {
 		out.zone = time.UTC
 	}
 	return out
-}
-
-// addresses splits "a@example.com, b@example.com".
-func addresses(text string) []string {
-	return strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(",; \n\t", c) })
 }
 
 // due returns the last date whose time has come, if the report was not sent for it. Of several that were
@@ -144,7 +140,7 @@ const mailer = "report mailer"
 func (s *Server) mailDue(ctx context.Context, tried map[crm.RecordID]time.Time) error {
 	var due []schedule
 	now := s.now()
-	_, err := s.readAs(ctx, mailer, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := s.readAs(ctx, mailer, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		due = nil
 		e := rd.Schema().Entity("report_schedule")
 		if e == nil || e.Field("dashboard") == nil {
@@ -184,7 +180,7 @@ func (s *Server) mailReport(ctx context.Context, c schedule, tried map[crm.Recor
 	sent, err := s.letters(ctx, c)
 	trouble := ""
 	if err != nil {
-		trouble = personal(err).Message
+		trouble = app.ErrorOf(err).Message
 		s.log.Warn("a report was not sent", "schedule", c.id, "sent", sent, "of", len(c.to), "error", err)
 	}
 	if err != nil && sent == 0 {
@@ -218,7 +214,7 @@ func (s *Server) letters(ctx context.Context, c schedule) (int, error) {
 	}
 	if s.cfg.Audit != nil {
 		for _, part := range p.parts {
-			if err := s.cfg.Audit.Write(audit.Entry{Time: s.now(), Actor: c.author, Action: "reports.mail", Way: "report_schedule " + c.id.String(), Entity: part.asked.Entity, Reason: short(strings.Join(c.to, " "))}); err != nil {
+			if err := s.cfg.Audit.Write(audit.Entry{Time: s.now(), Actor: c.author, Action: "reports.mail", Way: "report_schedule " + c.id.String(), Entity: part.asked.Entity, Reason: app.Truncate(strings.Join(c.to, " "))}); err != nil {
 				return 0, err
 			}
 		}
@@ -243,8 +239,8 @@ func (s *Server) letters(ctx context.Context, c schedule) (int, error) {
 // note keeps with the schedule for which date its report was sent last, and what went wrong.
 func (s *Server) note(ctx context.Context, c schedule, date crm.Value, trouble string) error {
 	var op crm.Op
-	_, err := s.readAs(ctx, mailer, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		e, rec, err := liveRecord(rd, "report_schedule", c.id)
+	_, err := s.readAs(ctx, mailer, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+		e, rec, err := app.LiveRecord(rd, "report_schedule", c.id)
 		if err != nil {
 			return err
 		}
@@ -258,7 +254,7 @@ func (s *Server) note(ctx context.Context, c schedule, date crm.Value, trouble s
 	if err != nil {
 		return err
 	}
-	_, err = s.cfg.Node.Commit(ctx, crm.Request{Actor: c.author, Intent: "report.mail", Ops: []crm.Op{op}})
+	_, err = s.cfg.App.Commit(ctx, app.Caller{Actor: c.author, Channel: app.System}, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}})
 	return err
 }
 
@@ -268,36 +264,4 @@ func (s *Server) mailsReports(w http.ResponseWriter, r *http.Request, _ Caller) 
 		return err
 	}
 	return writeJSON(w, http.StatusOK, map[string]any{"mail": s.cfg.Mail != nil, "node": s.cfg.Self})
-}
-
-// checkSchedules judges the schedules that ops leave.
-func checkSchedules(rd *store.Reader, ops []crm.Op) error {
-	e := rd.Schema().Entity("report_schedule")
-	if e == nil || e.Field("dashboard") == nil {
-		return nil
-	}
-	for r, err := range left(rd, e, ops) {
-		if err != nil {
-			return err
-		}
-		value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
-		if value("report").IsNull() == value("dashboard").IsNull() {
-			return invalid("report", "name either a report or a dashboard")
-		}
-		if h := value("hour").Int(); h < 0 || h > 23 {
-			return invalid("hour", "an hour is 0 to 23")
-		}
-		if _, err := time.LoadLocation(value("time_zone").Str()); err != nil {
-			return invalid("time_zone", "there is no time zone %q; write one such as Europe/Lisbon", short(value("time_zone").Str()))
-		}
-		to := addresses(value("to").Str())
-		wrong := slices.IndexFunc(to, func(a string) bool { return !strings.Contains(strings.Trim(a, "@"), "@") })
-		if wrong >= 0 {
-			return invalid("to", "%q is no e-mail address", short(to[wrong]))
-		}
-		if len(to) == 0 || len(to) > 20 {
-			return invalid("to", "name 1 to 20 e-mail addresses")
-		}
-	}
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -61,7 +62,7 @@ func (t SchemaText) Schema() (*crm.Schema, error) {
 			f.ID, f.Name = ft.ID, ft.Name
 			var ok bool
 			if f.Kind, ok = crm.ParseKind(f.KindName); !ok {
-				return nil, &crm.Error{Code: crm.CodeFormat, Op: "read schema", Item: e.Name + "." + f.Name, Message: "a field of a kind that this program does not know: " + short(f.KindName)}
+				return nil, &crm.Error{Code: crm.CodeFormat, Op: "read schema", Item: e.Name + "." + f.Name, Message: "a field of a kind that this program does not know: " + app.Truncate(f.KindName)}
 			}
 			e.Fields = append(e.Fields, &f)
 		}

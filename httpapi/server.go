@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/keyring"
@@ -29,7 +30,7 @@ import (
 // Limits of the server.
 const (
 	headerTimeout = 10 * time.Second
-	readTimeout   = 60 * time.Second // of the body; also ends a handler, so above MaxWait and commitTimeout
+	readTimeout   = 60 * time.Second // of the body; also ends a handler, so above MaxWait and app.CommitTimeout
 	writeTimeout  = 90 * time.Second
 	idleTimeout   = 2 * time.Minute
 	stopTimeout   = 10 * time.Second
@@ -76,9 +77,6 @@ func New(cfg Config) (*Server, error) {
 	}
 	if cfg.Keys == nil {
 		cfg.Keys = new(keyring.Keeper)
-	}
-	if cfg.Audit != nil {
-		cfg.Node = Witnessed{Node: cfg.Node, Log: cfg.Audit, Now: cfg.Now}
 	}
 	m, err := newMetrics(cfg.Registry)
 	if err != nil {
@@ -234,9 +232,9 @@ func (s *Server) admit(rt route, r *http.Request, asks bool) (caller Caller, err
 	}
 	switch {
 	case opening[rt.method+" "+rt.path]:
-		return caller, caller.Himself(s.now())
+		return caller, caller.RequireRecentLogin(s.now())
 	case rt.fresh():
-		return caller, caller.Fresh(s.now())
+		return caller, caller.RequireRecentSession(s.now())
 	}
 	return caller, nil
 }
@@ -249,7 +247,7 @@ func (s *Server) still(rt route, r *http.Request) error {
 	if err != nil || !access.Asks(actor) {
 		return err
 	}
-	_, err = s.readAs(r.Context(), actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err = s.readAs(r.Context(), actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		if len(rd.Schema().Entities) == 0 {
 			return &crm.Error{Code: crm.CodeUnauthorized, Item: actor, Message: "this account may see nothing any more: ask an administrator"}
 		}
@@ -381,10 +379,10 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request, _ Caller) error
 		}
 	}
 	if allowed == nil {
-		return &crm.Error{Code: crm.CodeNotFound, Item: short(r.URL.Path), Message: "no such path; /openapi.json lists them"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "no such path; /openapi.json lists them"}
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return &crm.Error{Code: CodeMethod, Item: short(r.URL.Path), Message: "the path takes " + strings.Join(allowed, ", ") + ", not " + short(r.Method)}
+	return &crm.Error{Code: CodeMethod, Item: app.Truncate(r.URL.Path), Message: "the path takes " + strings.Join(allowed, ", ") + ", not " + app.Truncate(r.Method)}
 }
 
 func (s *Server) live(w http.ResponseWriter, _ *http.Request, _ Caller) error {
@@ -392,7 +390,7 @@ func (s *Server) live(w http.ResponseWriter, _ *http.Request, _ Caller) error {
 }
 
 func (s *Server) ready(w http.ResponseWriter, _ *http.Request, _ Caller) error {
-	if err := s.cfg.Node.Ready(); err != nil {
+	if err := s.cfg.App.Ready(); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "ready", Message: err.Error()}
 	}
 	return writeJSON(w, http.StatusOK, map[string]string{"status": "ready"})

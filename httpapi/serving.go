@@ -119,7 +119,7 @@ func (s *Server) isUpkeep(rt route, r *http.Request) (is bool) {
 	if slices.ContainsFunc(upkeep, func(way string) bool { return strings.HasPrefix(rt.method+" "+rt.path, way) }) {
 		return true
 	}
-	_, err := s.readAs(r.Context(), discoverer, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := s.readAs(r.Context(), discoverer, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		e := rd.Schema().Entity(r.PathValue("entity"))
 		is = e != nil && e.System && (rt.method == "GET" || s.cfg.Role == "master") // a drained outbox stays empty
 		return nil

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -50,7 +51,7 @@ func (s *Server) endSession(w http.ResponseWriter, r *http.Request, c Caller) er
 		return err
 	}
 	if found == "" {
-		return &crm.Error{Code: crm.CodeNotFound, Item: short(r.PathValue("id")), Message: "there is no such session at this node, or not any more"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.PathValue("id")), Message: "there is no such session at this node, or not any more"}
 	}
 	if _, err := s.cfg.Gate.Leave(found); err != nil {
 		return err

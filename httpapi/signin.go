@@ -211,7 +211,7 @@ func (s *Server) showSession(w http.ResponseWriter, r *http.Request, c Caller) e
 	}
 	text := sessionText(x, c.Session)
 	text.Owes = string(c.owes)
-	if _, err := s.readAs(r.Context(), c.Actor, access.Read, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) { text.May, err = powersOf(rd); return err }); err != nil {
+	if _, err := s.readAs(r.Context(), c.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) { text.May, err = powersOf(rd); return err }); err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, text)

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/crypto/argon2"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -60,12 +61,8 @@ func (d *door) open(t *testing.T) {
 	sessions, err := auth.LoadSessions(d.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
 	cfg := d.server.cfg
-	cfg.Audit = d.log
-	var node signin.Node = d.desk
-	if d.log != nil {
-		node = Witnessed{Node: d.desk, Log: d.log, Now: d.clock}
-	}
-	cfg.Gate = signin.New(signin.Config{Node: node, Sessions: sessions, Domain: d.domain, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
+	cfg.Audit, cfg.App = d.log, d.app(d.desk, d.log)
+	cfg.Gate = signin.New(signin.Config{Node: cfg.App.Trusted(app.SignIn), Sessions: sessions, Domain: d.domain, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
 	cfg.Authenticate = func(h string) (string, error) {
 		actor, ok := strings.CutPrefix(h, "Bearer ")
 		if !ok {
@@ -159,7 +156,7 @@ func TestSignIn_StepUp(t *testing.T) {
 	v.enter(t, "rui")
 	reset := "/api/v1/user/" + d.ana + "/sign-out"
 	v.want(t, "POST", reset, "", 204, "")
-	d.pass(FreshFor)
+	d.pass(app.RecentLogin)
 	v.want(t, "POST", reset, "", 403, "step_up_required")
 	before := v.cookies["__Host-session"]
 	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"wrong"}`, 401, "wrong")
@@ -191,7 +188,7 @@ func TestSignIn_StepUpForPeople(t *testing.T) {
 		after time.Duration
 		enter bool
 		fresh bool
-	}{{0, false, false}, {0, true, true}, {FreshFor, false, false}} {
+	}{{0, false, false}, {0, true, true}, {app.RecentLogin, false, false}} {
 		if d.pass(c.after); c.enter {
 			v.enter(t, "rui")
 		}
@@ -499,7 +496,7 @@ func TestSignIn_StepUpOfRights(t *testing.T) {
 	v.enter(t, "rui")
 	raise := `{"roles":{"add":["manager"]}}`
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, raise, 200, "manager")
-	d.pass(FreshFor)
+	d.pass(app.RecentLogin)
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"title":"Director"}`, 200, "Director")
 	for _, try := range [][3]string{
 		{"PATCH", "/api/v1/user/" + d.ana, `{"roles":["admin"]}`},
@@ -514,7 +511,7 @@ func TestSignIn_StepUpOfRights(t *testing.T) {
 	}
 	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+words+`"}`, 200, "")
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"roles":["sales"]}`, 200, "")
-	d.pass(FreshFor)
+	d.pass(app.RecentLogin)
 	v.want(t, "POST", "/api/v1/undo", `{}`, 403, "step_up_required")
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -29,7 +30,7 @@ func (s *Server) listSignIns(w http.ResponseWriter, r *http.Request, caller Call
 	}
 	users := map[string]string{} // by e-mail address
 	_, err = s.read(r, caller.Actor, func(rd *store.Reader) error {
-		e, err := entityOf(rd.Schema(), "user")
+		e, err := app.EntityOf(rd.Schema(), "user")
 		if err != nil {
 			return err
 		}

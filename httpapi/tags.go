@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -25,16 +26,16 @@ func (s *Server) listTags(w http.ResponseWriter, r *http.Request, caller Caller)
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
-		e, err := entityOf(rd.Schema(), q.text("entity"))
+		e, err := app.EntityOf(rd.Schema(), q.text("entity"))
 		if err != nil {
 			return 0, err
 		}
 		f := e.Field(cmp.Or(q.text("field"), "tags"))
 		switch {
 		case f == nil:
-			return 0, unknownField(e, cmp.Or(q.text("field"), "tags"))
+			return 0, app.UnknownField(e, cmp.Or(q.text("field"), "tags"))
 		case f.Kind != crm.Choices:
-			return 0, invalid("field", "%s is no set but of kind %s", f.Name, f.Kind)
+			return 0, app.Invalid("field", "%s is no set but of kind %s", f.Name, f.Kind)
 		}
 		counts, err := rd.Elements(e, f)
 		if err != nil {

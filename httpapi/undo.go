@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -57,10 +59,11 @@ func (s *Server) undo(w http.ResponseWriter, r *http.Request, caller Caller) err
 		return err
 	}
 	var u *undoing
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) (err error) {
+	ed, err := s.plan(w, r, caller, func(rd *store.Reader, ed *edit) (err error) {
 		ed.Intent = "undo"
-		if u, err = t.plan(rd, caller.Actor); err == nil {
-			err = ed.weigh(rd, slices.Concat(u.groups...))
+		u, err = t.plan(rd, caller.Actor)
+		if err == nil && access.Empowers(rd.Schema(), slices.Concat(u.groups...)) {
+			err = caller.RequireRecentSession(s.now()) // before the first part, so that none is undone alone
 		}
 		return err
 	})
@@ -68,7 +71,7 @@ func (s *Server) undo(w http.ResponseWriter, r *http.Request, caller Caller) err
 		return err
 	}
 	if !t.DryRun {
-		err = s.takeBack(r.Context(), ed, u, t.Part != "")
+		err = s.takeBack(r.Context(), caller, ed, u, t.Part != "")
 	}
 	if err != nil { // who asks again goes on where this has ended
 		return err
@@ -88,11 +91,11 @@ func readUndo(w http.ResponseWriter, r *http.Request) (UndoText, error) {
 		into any
 	}{{"node", node, &t.Node}, {"seq", seq, &t.Seq}} {
 		if n.raw != nil && json.Unmarshal(n.raw, n.into) != nil {
-			return t, invalid(n.name, "want a whole number, as the answer to the edit has it")
+			return t, app.Invalid(n.name, "want a whole number, as the answer to the edit has it")
 		}
 	}
 	if (t.Node == 0) != (t.Seq == 0) || t.Seq != 0 && t.Part != "" {
-		return t, invalid("seq", "name an edit by node and seq, or a part, or neither for your last edit")
+		return t, app.Invalid("seq", "name an edit by node and seq, or a part, or neither for your last edit")
 	}
 	return t, nil
 }
@@ -102,14 +105,14 @@ const undoBytes = 48 << 10
 
 // takeBack commits the groups. An edit is taken back whole, unless it does not fit one
 // Mutation; of a mass update some records may be refused, and are left alone.
-func (s *Server) takeBack(ctx context.Context, ed edit, u *undoing, each bool) error {
+func (s *Server) takeBack(ctx context.Context, caller Caller, ed edit, u *undoing, each bool) error {
 	for len(u.groups) > 0 {
 		n, size := 0, 0
 		for n < len(u.groups) && (n == 0 || size+sizeOf(u.groups[n]) <= undoBytes && n < crm.MaxOps/4 && !merges(u.groups[n-1])) {
 			size += sizeOf(u.groups[n])
 			n++
 		}
-		if err := s.takeBackAll(ctx, ed, u, u.groups[:n], each); err != nil {
+		if err := s.takeBackAll(ctx, caller, ed, u, u.groups[:n], each); err != nil {
 			return err
 		}
 		u.groups = u.groups[n:]
@@ -122,12 +125,9 @@ func merges(ops []crm.Op) bool { return (&crm.Mutation{Ops: ops}).Merges() }
 
 func sizeOf(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }
 
-func (s *Server) takeBackAll(ctx context.Context, ed edit, u *undoing, groups [][]crm.Op, each bool) error {
+func (s *Server) takeBackAll(ctx context.Context, caller Caller, ed edit, u *undoing, groups [][]crm.Op, each bool) error {
 	ed.Ops = slices.Concat(groups...)
-	receipt, err := s.cfg.Node.Commit(ctx, ed.Request)
-	if o := receipt.Outcome; err == nil && o != nil && !o.Stands() {
-		err = &rejected{&crm.Error{Code: o.Code, Op: ed.Intent, Message: o.Message}, *outcomeText(o)}
-	}
+	receipt, err := s.cfg.App.Commit(ctx, caller.Caller, ed.Request)
 	switch {
 	case err == nil:
 		if ed.wait > 0 && receipt.Outcome == nil {
@@ -142,10 +142,10 @@ func (s *Server) takeBackAll(ctx context.Context, ed edit, u *undoing, groups []
 		return nil
 	}
 	half := len(groups) / 2
-	if err := s.takeBackAll(ctx, ed, u, groups[:half], each); err != nil {
+	if err := s.takeBackAll(ctx, caller, ed, u, groups[:half], each); err != nil {
 		return err
 	}
-	return s.takeBackAll(ctx, ed, u, groups[half:], each)
+	return s.takeBackAll(ctx, caller, ed, u, groups[half:], each)
 }
 
 // ofRecords reports whether an error says something of the records of an edit, rather

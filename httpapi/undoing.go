@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -63,7 +64,7 @@ func notMass(rd *store.Reader, records []*crm.Record) error {
 		case e == nil || e.Name != "mass_update":
 			continue
 		}
-		e, mass, err := anyRecord(rd, "mass_update", id)
+		e, mass, err := app.AnyRecord(rd, "mass_update", id)
 		if err != nil {
 			return err
 		}
@@ -81,9 +82,9 @@ func notMass(rd *store.Reader, records []*crm.Record) error {
 func (u *undoing) part(rd *store.Reader, text string) ([]*crm.Record, []crm.Op, error) {
 	id, err := crm.ParseRecordID(text)
 	if err != nil {
-		return nil, nil, invalid("part", "%s", err.Error())
+		return nil, nil, app.Invalid("part", "%s", err.Error())
 	}
-	e, part, err := liveRecord(rd, "mass_update_part", id)
+	e, part, err := app.LiveRecord(rd, "mass_update_part", id)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -94,14 +95,14 @@ func (u *undoing) part(rd *store.Reader, text string) ([]*crm.Record, []crm.Op, 
 	}
 	var out []*crm.Record
 	names := strings.Fields(part.Value(e.Field("records").ID).Str())
-	of, err := entityOf(rd.Schema(), names[0])
+	of, err := app.EntityOf(rd.Schema(), names[0])
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, name := range names[1:] {
 		id, err := crm.ParseRecordID(name)
 		if err != nil {
-			return nil, nil, invalid("part", "%s", err.Error())
+			return nil, nil, app.Invalid("part", "%s", err.Error())
 		}
 		rec, err := rd.Record(of.ID, id)
 		if err != nil {
@@ -193,5 +194,5 @@ func (u *undoing) refuse(id string, err error) {
 	}
 	b := u.done.Back[i]
 	u.done.Back = slices.Delete(u.done.Back, i, i+1)
-	u.done.Left = append(u.done.Left, LeftAlone{Entity: b.Entity, Record: b.Record, Title: b.Title, Message: personal(err).Message})
+	u.done.Left = append(u.done.Left, LeftAlone{Entity: b.Entity, Record: b.Record, Title: b.Title, Message: app.ErrorOf(err).Message})
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -20,7 +21,7 @@ type UserToken struct {
 type namer func(rd *store.Reader, id crm.RecordID) (actor string, err error)
 
 func userNamed(rd *store.Reader, id crm.RecordID) (string, error) {
-	e, user, err := liveRecord(rd, "user", id)
+	e, user, err := app.LiveRecord(rd, "user", id)
 	if err != nil {
 		return "", err
 	}
@@ -28,7 +29,7 @@ func userNamed(rd *store.Reader, id crm.RecordID) (string, error) {
 }
 
 func customerNamed(rd *store.Reader, id crm.RecordID) (string, error) {
-	_, contact, err := liveRecord(rd, "contact", id)
+	_, contact, err := app.LiveRecord(rd, "contact", id)
 	if err != nil {
 		return "", err
 	}

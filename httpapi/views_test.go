@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -25,11 +27,11 @@ func TestViews(t *testing.T) {
 		`{"name":"a","entity":"account","columns":"name"}`:        "columns",
 	} {
 		_, err := s.client.edit(t.Context(), request{method: "POST", path: path("views"), body: json.RawMessage(body)})
-		if e := personal(err); e.Item != item {
+		if e := app.ErrorOf(err); e.Item != item {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
 	}
-	view := ViewText{Name: "Large", Entity: "account", Filter: "number_of_employees > 50", Fields: "name,industry", Sort: "-number_of_employees", Group: "industry"}
+	view := api.View{Name: "Large", Entity: "account", Filter: "number_of_employees > 50", Fields: "name,industry", Sort: "-number_of_employees", Group: "industry"}
 	_, err := s.client.SaveView(t.Context(), view, 0)
 	must(t, err)
 	names := func(q Query) string {
@@ -80,8 +82,8 @@ func TestViews(t *testing.T) {
 func (s *site) viewOfAnother(t *testing.T, name string, shared bool) {
 	t.Helper()
 	e := schemaOf(t, s).Entity("saved_view")
-	v := ViewText{Name: name, Entity: "account", Shared: shared}
-	s.mustCommit(crm.Request{Actor: "bo", Intent: "view.save", Ops: []crm.Op{v.fill(e, crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.RecordID{}.Derive(name)})}})
+	v := api.View{Name: name, Entity: "account", Shared: shared}
+	s.mustCommit(crm.Request{Actor: "bo", Intent: "view.save", Ops: []crm.Op{fillView(v, e, crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.RecordID{}.Derive(name)})}})
 }
 
 func TestFavouritesAndTags(t *testing.T) {

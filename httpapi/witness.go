@@ -3,13 +3,13 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/hex"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/insider"
@@ -97,9 +97,9 @@ func (s *Server) look(d duty, r *http.Request, id string, at time.Time) look {
 	if l.log == nil {
 		return l
 	}
-	l.entry = audit.Entry{Time: at, Action: d.action, Way: d.way, Request: id, Reason: short(r.Header.Get(headerReason)), Entity: short(r.PathValue("entity"))}
+	l.entry = audit.Entry{Time: at, Action: d.action, Way: d.way, Request: id, Reason: app.Truncate(r.Header.Get(headerReason)), Entity: app.Truncate(r.PathValue("entity"))}
 	if l.entry.Entity == "" && strings.Contains(r.URL.RawQuery, "entity=") {
-		l.entry.Entity = short(r.URL.Query().Get("entity"))
+		l.entry.Entity = app.Truncate(r.URL.Query().Get("entity"))
 	}
 	if id, ok := recordID(r.PathValue("id")); ok {
 		l.entry.Records = append(l.entry.Records, id)
@@ -110,7 +110,7 @@ func (s *Server) look(d duty, r *http.Request, id string, at time.Time) look {
 // foretell has the caller's request on the disk, if its route is to do that, before anything
 // is done.
 func (l *look) foretell(c Caller) error {
-	l.entry.Actor, l.proved = c.Actor, c.Confirmed
+	l.entry.Actor, l.proved = c.Actor, c.AuthenticatedAt
 	if l.log == nil || !l.duty.foretold {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (l *look) foretell(c Caller) error {
 // recognise has it on the disk that a stranger has proved to be actor, before he gets anything.
 func (l *look) recognise(actor string) error {
 	l.duty.foretold = true
-	return l.foretell(Caller{Actor: actor})
+	return l.foretell(Caller{Caller: app.Caller{Actor: actor}})
 }
 
 // tell puts on record what body shows, or that the request was refused.
@@ -211,35 +211,4 @@ func recordID[T string | []byte](text T) (id crm.RecordID, ok bool) {
 	copy(digits[n:], text[24:])
 	_, err := hex.Decode(id[:], digits[:])
 	return id, err == nil && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-'
-}
-
-// A Witnessed node takes no edit before it is on record who makes it.
-type Witnessed struct {
-	Node
-	Log *audit.Log
-	Now func() time.Time
-}
-
-// Commit is that of the node. The error has audit.CodeUnavailable, and nothing was
-// taken, if the edit cannot be put on record.
-func (w Witnessed) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	e := audit.Entry{Time: w.Now(), Actor: req.Actor, Action: req.Intent}
-	for i, op := range req.Ops {
-		if i == 0 || op.Record != req.Ops[i-1].Record {
-			e.Records = append(e.Records, op.Record)
-		}
-	}
-	if err := w.Log.Write(e); err != nil {
-		return crm.Receipt{}, err
-	}
-	receipt, err := w.Node.Commit(ctx, req)
-	switch {
-	case err != nil:
-		e.Outcome = string(personal(err).Code)
-	case receipt.Outcome != nil && !receipt.Outcome.Stands():
-		e.Outcome = string(receipt.Outcome.Code)
-	default:
-		return receipt, nil
-	}
-	return receipt, cmp.Or(w.Log.Add(e), err)
 }

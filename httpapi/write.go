@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -9,26 +8,21 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// commitTimeout bounds how long a node may take to take an edit.
-const commitTimeout = 30 * time.Second
-
 // An edit is a request of an author and the records its answer shows.
 type edit struct {
 	crm.Request
-	shown    []subject
-	one      bool // the answer has "record", not "records"
-	created  bool
-	more     bool // a long document takes another edit after this one
-	timeline uint64
-	pasted   []pasted
-	urgent   *crm.Record   // the emergency in which the author is; nil: none
-	wait     time.Duration // for the outcome; 0: not at all
-	empowers bool          // it changes who may do what
+	shown   []subject
+	one     bool // the answer has "record", not "records"
+	created bool
+	more    bool // a long document takes another edit after this one
+	pasted  []pasted
+	wait    time.Duration // for the outcome; 0: not at all
 }
 
 // A subject is a record that an edit is about.
@@ -37,54 +31,62 @@ type subject struct {
 	id     crm.RecordID
 }
 
-// prepare reads the parameters of an edit and lets fn fill it from what this node
-// shows now, at the request's consistency demand.
-func (s *Server) prepare(r *http.Request, caller Caller, fn func(*store.Reader, *edit) error) (edit, error) {
+// A filler fills in an edit from what the caller sees.
+type filler func(*store.Reader, *edit) error
+
+// builder reads the parameters that every edit takes. The Builder that it returns fills in ed.
+func (s *Server) builder(w http.ResponseWriter, r *http.Request, ed *edit, fill filler) (crm.Demand, app.Builder, error) {
+	var d crm.Demand
 	q, err := readParams(r, "wait", "timeout")
 	if err != nil {
-		return edit{}, err
+		return d, nil, err
 	}
 	wait, err := q.wait()
 	if err != nil {
-		return edit{}, err
+		return d, nil, err
 	}
 	traveller, err := s.travellerOf(r)
 	if err != nil {
-		return edit{}, err
+		return d, nil, err
 	}
-	var ed edit
-	f, err := s.read(r, caller.Actor, func(rd *store.Reader) error {
-		ed = edit{wait: wait, Request: crm.Request{Actor: caller.Actor}, urgent: rd.Emergency()}
-		if err := fn(rd, &ed); err != nil {
+	d, err = parseDemand(r.Header)
+	return d, func(rd *store.Reader, req *crm.Request) error {
+		*ed = edit{Request: *req, wait: wait}
+		if err := fill(rd, ed); err != nil {
 			return err
-		}
-		if access.IsCustomer(caller.Actor) {
-			if err := cmp.Or(checkLinks(rd, ed.Ops), checkScores(rd, ed.Ops)); err != nil {
-				return err
-			}
 		}
 		if err := traveller.place(rd.Schema(), ed.Ops); err != nil {
 			return err
 		}
-		if err := rd.Permit(ed.Ops); err != nil {
-			return err
-		}
-		if err := ed.weigh(rd, ed.Ops); err != nil {
-			return err
-		}
+		declare(w, rd.Emergency())
+		s.cost(w, costOp*len(ed.Ops))
 		ed.pasted = pastedIn(rd.Schema(), ed.Ops)
-		if err := checkViews(rd, ed.Ops); err != nil {
-			return err
-		}
-		if err := cmp.Or(s.checkReports(rd, caller.Actor, ed.Ops), checkSchedules(rd, ed.Ops)); err != nil {
-			return err
-		}
-		return s.keepClocks(rd.Schema(), ed.Ops)
-	})
-	ed.timeline = f.Timeline
-	if err = cmp.Or(err, alone(ed.Ops, f)); err == nil && ed.empowers {
-		err = caller.Fresh(s.now())
+		*req = ed.Request
+		return nil
+	}, err
+}
+
+// write commits the edit that fill makes, and answers the request.
+func (s *Server) write(w http.ResponseWriter, r *http.Request, caller Caller, fill filler) error {
+	var ed edit
+	d, build, err := s.builder(w, r, &ed, fill)
+	if err != nil {
+		return err
 	}
+	receipt, err := s.cfg.App.Write(r.Context(), caller.Caller, d, build)
+	if err != nil {
+		return err
+	}
+	return s.respond(w, r, ed, receipt)
+}
+
+// plan fills in an edit without checking or committing it, for handlers that commit it in parts.
+func (s *Server) plan(w http.ResponseWriter, r *http.Request, caller Caller, fill filler) (ed edit, err error) {
+	d, build, err := s.builder(w, r, &ed, fill)
+	if err != nil {
+		return ed, err
+	}
+	_, err = s.cfg.App.Read(r.Context(), caller.Caller, d, func(rd *store.Reader) error { return build(rd, &crm.Request{Actor: caller.Actor}) })
 	return ed, err
 }
 
@@ -94,8 +96,8 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, caller Caller) e
 	if err != nil {
 		return err
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-		e, err := entityOf(rd.Schema(), r.PathValue("entity"))
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
+		e, err := app.EntityOf(rd.Schema(), r.PathValue("entity"))
 		if err != nil {
 			return err
 		}
@@ -112,10 +114,6 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, caller Caller) e
 		ed.shown, ed.one, ed.created = []subject{{e, op.Record}}, true, true
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }
 
 func (s *Server) createOp(e *crm.Entity, in []member) (crm.Op, error) {
@@ -127,7 +125,7 @@ func (s *Server) createOp(e *crm.Entity, in []member) (crm.Op, error) {
 		}
 		id, err := crm.ParseRecordID(text)
 		if err != nil {
-			return op, invalid("id", "%s", err.Error())
+			return op, app.Invalid("id", "%s", err.Error())
 		}
 		op.Record, in = id, slices.Delete(slices.Clone(in), i, i+1)
 	} else {
@@ -191,8 +189,8 @@ func (s *Server) edit(w http.ResponseWriter, r *http.Request, caller Caller, ver
 	if err != nil {
 		return err
 	}
-	ed, err := s.prepare(r, caller, func(rd *store.Reader, ed *edit) error {
-		e, rec, err := anyRecord(rd, r.PathValue("entity"), id)
+	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error {
+		e, rec, err := app.AnyRecord(rd, r.PathValue("entity"), id)
 		if err != nil {
 			return err
 		}
@@ -207,10 +205,6 @@ func (s *Server) edit(w http.ResponseWriter, r *http.Request, caller Caller, ver
 		ed.Ops, err = ops(e, op)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return s.commit(w, r, ed)
 }
 
 // inputs reads fields and their values, by field id, so that equal bodies make
@@ -236,7 +230,7 @@ func writableField(e *crm.Entity, name string) (*crm.Field, error) {
 	f := e.Field(name)
 	switch {
 	case f == nil:
-		return nil, unknownField(e, name)
+		return nil, app.UnknownField(e, name)
 	case f.ID < crm.FirstField || f.ReadOnly:
 		return nil, &crm.Error{Code: crm.CodeReadOnly, Item: name, Message: "the field is set by the system"}
 	}
@@ -273,7 +267,7 @@ func patchOps(e *crm.Entity, op crm.Op, in []member) ([]crm.Op, error) {
 		deltas = slices.Insert(deltas, 0, op)
 	}
 	if len(deltas) == 0 {
-		return nil, invalid("body", "the edit changes nothing")
+		return nil, app.Invalid("body", "the edit changes nothing")
 	}
 	return deltas, nil
 }
@@ -300,7 +294,7 @@ func deltaOps(f *crm.Field, op crm.Op, raw json.RawMessage) ([]crm.Op, error) {
 		parts[0].kind = crm.OpCounterAdd
 	}
 	if err := s.fill(in); err != nil {
-		return nil, under(f.Name, err)
+		return nil, app.InParam(f.Name, err)
 	}
 	var out []crm.Op
 	for _, part := range parts {
@@ -316,17 +310,9 @@ func deltaOps(f *crm.Field, op crm.Op, raw json.RawMessage) ([]crm.Op, error) {
 	return out, nil
 }
 
-// commit gives the edit to the node, waits for its outcome if asked to, and
-// answers with how far it came and what the records look like now.
-func (s *Server) commit(w http.ResponseWriter, r *http.Request, ed edit) error {
-	declare(w, ed.urgent)
-	s.cost(w, costOp*len(ed.Ops))
-	ctx, cancel := context.WithTimeout(r.Context(), commitTimeout)
-	defer cancel()
-	receipt, err := s.cfg.Node.Commit(ctx, ed.Request)
-	if err != nil {
-		return err
-	}
+// respond waits for the outcome of a committed edit if the request asks for that, and answers
+// with its state and the records as they are now.
+func (s *Server) respond(w http.ResponseWriter, r *http.Request, ed edit, receipt crm.Receipt) error {
 	status := http.StatusOK
 	if ed.created {
 		status = http.StatusCreated
@@ -334,8 +320,8 @@ func (s *Server) commit(w http.ResponseWriter, r *http.Request, ed edit) error {
 	if receipt.Outcome == nil && ed.wait > 0 && !s.await(r.Context(), &receipt, ed.wait) {
 		status = http.StatusAccepted
 	}
-	if o := receipt.Outcome; o != nil && !o.Stands() {
-		return &rejected{&crm.Error{Code: o.Code, Op: ed.Intent, Message: o.Message}, *outcomeText(o)}
+	if err := app.Rejected(ed.Intent, receipt.Outcome); err != nil {
+		return err
 	}
 	s.guard.remind(ed.Actor, ed.pasted)
 	return s.show(w, r, ed, receipt, status)
@@ -345,7 +331,7 @@ func (s *Server) commit(w http.ResponseWriter, r *http.Request, ed edit) error {
 func (s *Server) await(ctx context.Context, receipt *crm.Receipt, wait time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	o, err := s.cfg.Node.Await(ctx, receipt.Seq)
+	o, err := s.cfg.App.Await(ctx, receipt.Seq)
 	if err != nil {
 		return false // the edit is safe here whatever ended the wait
 	}
@@ -357,7 +343,7 @@ func (s *Server) await(ctx context.Context, receipt *crm.Receipt, wait time.Dura
 func (s *Server) show(w http.ResponseWriter, r *http.Request, ed edit, receipt crm.Receipt, status int) error {
 	p := newPage()
 	defer p.free()
-	f, err := s.readOwn(r.Context(), ed.Actor, ed.timeline, receipt, func(rd *store.Reader) error {
+	f, err := s.readAs(r.Context(), ed.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		p.body, p.etag = p.body[:0], p.etag[:0]
 		return appendWritten(p, rd, ed, receipt)
 	})
@@ -371,22 +357,6 @@ func (s *Server) show(w http.ResponseWriter, r *http.Request, ed edit, receipt c
 	w.Header().Set("Tradepost-Saved", saved(receipt))
 	p.send(w, r, status, f, s.now())
 	return nil
-}
-
-// readOwn reads a state with the edit in it; where that cannot be had in a
-// moment it reads what there is, because the edit itself is safe.
-func (s *Server) readOwn(ctx context.Context, actor string, timeline uint64, receipt crm.Receipt, fn func(*store.Reader) error) (crm.Freshness, error) {
-	mark := crm.Mark{Timeline: timeline, Node: receipt.Node, Seq: receipt.Seq}
-	if receipt.Outcome != nil {
-		mark.Rev = receipt.Outcome.Rev
-	}
-	soon, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	f, err := s.readAs(soon, actor, access.Read, crm.Demand{Level: crm.Session, Session: mark}, fn)
-	if err == nil {
-		return f, nil
-	}
-	return s.readAs(ctx, actor, access.Read, crm.Demand{Level: crm.Local}, fn)
 }
 
 func saved(receipt crm.Receipt) string {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/store"
@@ -32,7 +31,6 @@ type Config struct {
 	Sealing func() error
 	// Replace replaces a file whole and durably.
 	Replace func(path string, content []byte) error
-	Audit   *audit.Log       // what jobs edit is on record there before it is made; nil: nobody asks
 	Now     func() time.Time // nil: time.Now
 	Logger  *slog.Logger     // nil: slog.Default
 	Keep    time.Duration    // how long a job is kept after its end; 0: 14 days

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -32,6 +33,8 @@ var (
 
 // An office is the smallest node: the real store and the real decision.
 type office struct {
+	app.Node // nil: jobs call only the methods below
+
 	sealing func() error // see Config
 	tb      testing.TB
 	base    *store.DB
@@ -150,7 +153,7 @@ func plain(tb testing.TB, j *Jobs, path string) []byte {
 // service returns the jobs in dir, which run until the test ends or stop is called.
 func (o *office) service(dir string) (j *Jobs, stop func()) {
 	o.tb.Helper()
-	j, err := Open(Config{Dir: dir, Node: o, Audit: o.audit, Site: "lisbon", Keys: &keys, Sealing: o.sealing, Logger: slog.New(slog.DiscardHandler), MinFree: 1,
+	j, err := Open(Config{Dir: dir, Node: app.New(app.Config{Node: o, Audit: o.audit}).Trusted(app.Job), Site: "lisbon", Keys: &keys, Sealing: o.sealing, Logger: slog.New(slog.DiscardHandler), MinFree: 1,
 		Now:     func() time.Time { return noon },
 		Replace: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
 	must(o.tb, err)

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/store"
@@ -190,12 +188,7 @@ func (j *Jobs) doImport(ctx context.Context, w *work) error {
 			return ofDisk("import", err)
 		}
 		defer edits.f.Close()
-		run.Log = func(list []datafile.Edit) error {
-			var g errgroup.Group // two files, one wait
-			g.Go(func() error { return ofDisk("import", edits.add(list)) })
-			g.Go(func() error { return j.witness(w.Actor, w.Spec.Entity+".import", list) })
-			return g.Wait()
-		}
+		run.Log = func(list []datafile.Edit) error { return ofDisk("import", edits.add(list)) }
 	}
 	out, err := j.openRejects(j.path(w.ID, failedName), w.plan, w.Rejects)
 	if err != nil {
@@ -310,9 +303,6 @@ func (j *Jobs) doUndo(ctx context.Context, w *work) error {
 			return ofDisk("undo", err)
 		}
 		left = nil
-		if err := j.witness(w.Actor, "import.undo", list); err != nil {
-			return err
-		}
 		n, err := u.Take(ctx, list)
 		if err != nil {
 			return err

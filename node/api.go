@@ -8,6 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/gossip"
@@ -17,11 +20,19 @@ import (
 	"github.com/tradepost-crm/tradepost/web"
 )
 
+func (n *Node) appConfig() app.Config {
+	c := app.Config{Node: n.bare(), Site: n.id.Site, Validators: slices.Concat(records.Validators(), reports.Validators()), Keys: n.keys, Audit: n.audit, Now: n.env.Now}
+	if n.replica != nil {
+		c.Lease = func() error { return n.lease.allow(auth.ReadOnly) }
+	}
+	return c
+}
+
 // apiConfig says what this node's HTTP server can do.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		Node: n.API(), Self: n.id.Node, Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Role: string(n.id.Role), Authenticate: n.authenticate, Members: n.members, Check: n.check, Wan: n.env.Wan, Jobs: n.jobs, Audit: n.audit, VerifyAudit: n.verifyAudit, Watch: n.watch, Tokens: n.tokens, Uses: n.uses, Gate: n.gate, Portal: n.portal, Keys: n.keys,
-		Prober: n.prober, App: web.Files(), Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
+		App: n.app, Self: n.id.Node, Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Role: string(n.id.Role), Authenticate: n.authenticate, Members: n.members, Check: n.check, Wan: n.env.Wan, Jobs: n.jobs, Audit: n.audit, VerifyAudit: n.verifyAudit, Watch: n.watch, Tokens: n.tokens, Uses: n.uses, Gate: n.gate, Portal: n.portal, Keys: n.keys,
+		Prober: n.prober, Web: web.Files(), Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
 	}
 	c.Peering = peering{n}
 	n.addMail(&c)
@@ -38,7 +49,7 @@ func (n *Node) apiConfig() httpapi.Config {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	return jobs.Config{Dir: n.set.data("jobs"), Node: n.API(), Audit: n.audit, Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
+	return jobs.Config{Dir: n.set.data("jobs"), Node: n.app.Trusted(app.Job), Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
 		Replace: func(path string, b []byte) error { return writeFile(path, b, 0o600) }}
 }
 

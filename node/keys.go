@@ -13,7 +13,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/keyring"
 	"github.com/tradepost-crm/tradepost/privacy"
 	"github.com/tradepost-crm/tradepost/seal"
@@ -223,44 +222,6 @@ func (n *Node) forgetKeys(ctx context.Context) error {
 		return err
 	}
 	return n.keys.Forget(forgotten)
-}
-
-// An edge is the node as people reach it: no text that they enter in a sealed field comes
-// further.
-type edge struct {
-	httpapi.Node
-	n *Node
-}
-
-// Commit is that of the node. The error has a code of package seal, and nothing was taken, if a
-// value cannot be sealed.
-func (e edge) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	req, err := e.sealed(ctx, req)
-	if err != nil {
-		return crm.Receipt{}, err
-	}
-	return e.Node.Commit(ctx, req)
-}
-
-// Try is that of the node, as Commit is.
-func (e edge) Try(ctx context.Context, req crm.Request) (crm.Decision, error) {
-	req, err := e.sealed(ctx, req)
-	if err != nil {
-		return crm.Decision{}, err
-	}
-	return e.Node.Try(ctx, req)
-}
-
-func (e edge) sealed(ctx context.Context, req crm.Request) (crm.Request, error) {
-	_, err := e.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) (err error) {
-		at := e.n.keys.Edge(r, e.n.id.Site)
-		if err := at.Guards(req.Guards); err != nil {
-			return err
-		}
-		req.Ops, err = at.Ops(req.Ops)
-		return err
-	})
-	return req, err
 }
 
 // ImportKeys brings exported keys to the master in dir, which must be stopped: without those of the

@@ -21,7 +21,6 @@ import (
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/meter"
 	"github.com/tradepost-crm/tradepost/replica"
 )
@@ -260,22 +259,4 @@ func hours(d time.Duration) string {
 		return fmt.Sprintf("%d hours", n)
 	}
 	return "an hour"
-}
-
-// leased is a replica as people have it, who may edit while its lease holds.
-type leased struct {
-	*replica.Replica
-	lease *lease
-}
-
-// Commit is that of the replica. The error has crm.CodeLeaseOver or crm.CodeLeaseLocked, and
-// nothing was taken, once the lease is over. What the node itself has noticed is kept for when
-// the line is back.
-func (n leased) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	if req.Actor != httpapi.Noticing {
-		if err := n.lease.allow(auth.ReadOnly); err != nil {
-			return crm.Receipt{}, err
-		}
-	}
-	return n.Replica.Commit(ctx, req)
 }

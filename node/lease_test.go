@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -144,7 +145,7 @@ func testLeaseOver(t *testing.T) {
 	ask(operator, "POST", "/api/v1/undo", `{}`, 503, "lease_over")
 	ask(ana, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 503, "lease_over")
 	ask(ana, "GET", account, "", 200, "Globex")
-	_, err = lisbon.API().Commit(ctx, crm.Request{Actor: httpapi.Noticing, Intent: "attention.tell", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityAttention, Record: crm.RecordID{7}, Cells: []crm.Input{
+	_, err = lisbon.API().Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: "attention.tell", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityAttention, Record: crm.RecordID{7}, Cells: []crm.Input{
 		{Field: crm.AttentionKind, Value: crm.ChoiceValue(crm.KindAlert)}, {Field: crm.AttentionStatus, Value: crm.ChoiceValue("open")}, {Field: crm.AttentionNode, Value: crm.IntegerValue(int64(lisbon.id.Node))}}}}})
 	must(t, err)
 

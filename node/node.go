@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/backup"
@@ -36,8 +37,8 @@ import (
 )
 
 var (
-	_ httpapi.Node = leased{}
-	_ httpapi.Node = (*master.Master)(nil)
+	_ app.Node = (*replica.Replica)(nil)
+	_ app.Node = (*master.Master)(nil)
 )
 
 // A Node is one running process: exactly one of master and replica is set.
@@ -70,6 +71,7 @@ type Node struct {
 	rollouts   rollouts
 	fleet      fleet
 	orders     orders
+	app        *app.App
 	http       *httpapi.Server
 	lis        net.Listener
 }
@@ -147,6 +149,7 @@ func (n *Node) open() error {
 		}
 	}
 	if err == nil {
+		n.app = app.New(n.appConfig())
 		err = n.openProber()
 	}
 	if err != nil || n.env.NoHTTP {
@@ -270,15 +273,14 @@ func (n *Node) Close() error {
 // Identity says who the node is.
 func (n *Node) Identity() Identity { return n.id }
 
-// API is the node as the HTTP server sees it: with an edge where what people enter in sealed
-// fields is sealed.
-func (n *Node) API() httpapi.Node { return edge{n.bare(), n} }
+// API returns the node for callers in this process. Edits pass every check of [app.App.Write].
+func (n *Node) API() app.Node { return n.app.Trusted(app.System) }
 
-func (n *Node) bare() httpapi.Node {
+func (n *Node) bare() app.Node {
 	if n.master != nil {
 		return n.master
 	}
-	return leased{n.replica, n.lease}
+	return n.replica
 }
 
 // Master returns the master, nil at a replica.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/jobs"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -46,17 +45,9 @@ type orders struct {
 	answered map[crm.Rev]bool   // so that an answer that the masters reject is not given for ever
 }
 
-// records is the node without its lease: one that is locked is drained and restarted too.
-func (o *orders) records() httpapi.Node {
-	if o.node.master != nil {
-		return o.node.master
-	}
-	return o.node.replica
-}
-
 // follow reads the node's record, and has the server serve what it says.
 func (o *orders) follow(ctx context.Context) error {
-	_, err := o.records().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err := o.node.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
 		e := r.Schema().EntityByID(crm.EntityNode)
 		for rec, err := range r.Having(e, e.FieldByID(crm.NodeNumber), crm.IntegerValue(int64(o.node.id.Node))) {
 			if err != nil {
@@ -87,7 +78,7 @@ func (o *orders) begin(ctx context.Context, n *Node) {
 func (o *orders) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if o.changes == nil {
-			o.changes = o.records().Subscribe(ctx)
+			o.changes = o.node.bare().Subscribe(ctx)
 		}
 		switch err := o.step(ctx); {
 		case errors.Is(err, ErrRestart):
@@ -208,7 +199,7 @@ func (o *orders) verified() error {
 }
 
 func (o *orders) fleet(ctx context.Context) (fleet discovery.Fleet, err error) {
-	_, err = o.records().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) (err error) {
+	_, err = o.node.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) (err error) {
 		fleet, err = discovery.Read(r)
 		return err
 	})
@@ -238,7 +229,7 @@ func (o *orders) restart(ctx context.Context) error {
 		o.node.log().Warn("the node does not restart", "error", err)
 		o.refusals[rev] = err.Error()
 	}
-	if err := o.records().Ready(); err != nil {
+	if err := o.node.bare().Ready(); err != nil {
 		return err
 	}
 	return o.answer(ctx, "restarted", told.Restart, told.Restarted(o.seen, o.node.env.Version, o.refusals[told.Restart.Rev]))
@@ -293,7 +284,7 @@ func (o *orders) windDown(ctx context.Context) error {
 func (o *orders) answer(ctx context.Context, what string, to discovery.Order, op crm.Op) error {
 	ctx, cancel := context.WithTimeout(ctx, restartPatience)
 	defer cancel()
-	_, err := o.records().Commit(ctx, crm.Request{Actor: "cluster", Intent: "node." + what, Ops: []crm.Op{op}})
+	_, err := o.node.bare().Commit(ctx, crm.Request{Actor: "cluster", Intent: "node." + what, Ops: []crm.Op{op}})
 	o.answered[to.Rev] = err == nil
 	return err
 }

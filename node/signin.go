@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/egress"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/signin"
 )
 
@@ -59,7 +59,7 @@ func (n *Node) openGate() error {
 	if err != nil {
 		return err
 	}
-	c := signin.Config{Node: httpapi.Witnessed{Node: n.API(), Log: n.audit, Now: n.env.Now}, Sessions: sessions, Domain: n.set.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
+	c := signin.Config{Node: n.app.Trusted(app.SignIn), Sessions: sessions, Domain: n.set.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
 	outside := egress.Client(ranges(n.set.EgressAllow))
 	for _, p := range n.set.SignIn.OpenID {
 		secret, err := openIDSecret(p.Name, p.SecretFile)

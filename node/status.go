@@ -131,7 +131,7 @@ func (n *Node) Status(context.Context) (Status, error) {
 			s.Lease = &LeaseStatus{l.String(), l.left.Seconds()}
 		}
 	}
-	if err := n.API().Ready(); err != nil {
+	if err := n.bare().Ready(); err != nil {
 		s.NotReady = err.Error()
 	}
 	s.Ready = s.NotReady == ""

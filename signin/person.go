@@ -146,31 +146,10 @@ func (c *change) drop(list ...Credential) {
 	}
 }
 
-// soon is how long a change waits until this node shows it.
-const soon = 2 * time.Second
-
 // commit has the node take the change. At a branch that waits for nobody else.
 func (g *Gate) commit(ctx context.Context, c *change) error {
-	receipt, err := g.cfg.Node.Commit(ctx, c.Request)
-	if err == nil && receipt.Outcome != nil && !receipt.Outcome.Stands() {
-		err = &crm.Error{Code: receipt.Outcome.Code, Item: "credential", Message: receipt.Outcome.Message}
-	}
-	if err != nil {
-		return err
-	}
-	f, err := g.cfg.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
-	if err != nil {
-		return err
-	}
-	mark := crm.Mark{Timeline: f.Mark.Timeline, Node: receipt.Node, Seq: receipt.Seq}
-	if receipt.Outcome != nil {
-		mark.Rev = receipt.Outcome.Rev
-	}
-	wait, cancel := context.WithTimeout(ctx, soon)
-	defer cancel()
-	// A master may show it later. The change is safe whatever ends the wait.
-	_, _ = g.cfg.Node.Read(wait, crm.Demand{Level: crm.Session, Session: mark}, func(*store.Reader) error { return nil })
-	return nil
+	_, err := g.cfg.Node.Commit(ctx, c.Request)
+	return err
 }
 
 // signOut voids the user's sessions and tokens at every node.

@@ -7,12 +7,16 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -98,7 +102,8 @@ func (d *desk) serve() {
 	must(d.tb, tokens.Add("test", "ana", token, noon))
 	d.token = filepath.Join(d.tb.TempDir(), "token")
 	must(d.tb, os.WriteFile(d.token, []byte(token+"\n"), 0o600))
-	work, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), Node: d, Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
+	core := app.New(app.Config{Node: d, Audit: d.audit, Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
+	work, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), Node: core.Trusted(app.Job), Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		Replace: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }, MinFree: 1})
 	must(d.tb, err)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -111,8 +116,8 @@ func (d *desk) serve() {
 	must(d.tb, err)
 	must(d.tb, keys.Grow())
 	s, err := httpapi.New(httpapi.Config{
-		Jobs: work, Tokens: tokens, Gate: signin.New(signin.Config{Node: d, Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
-		Node: d, Self: deskNode, Role: "replica", Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), Now: d.clock,
+		Jobs: work, Tokens: tokens, Gate: signin.New(signin.Config{Node: core.Trusted(app.SignIn), Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
+		App: core, Self: deskNode, Role: "replica", Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), Now: d.clock,
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (any, error) {
 			s := node.Status{Role: "replica", Site: d.site, Node: deskNode, Ready: true, Head: 12, ReplicaStatus: &node.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/backup"
@@ -63,7 +64,7 @@ var exitCodes = map[crm.Code]int{
 	crm.CodeTimeout:         exitDeadline,
 	crm.CodeUnauthorized:    exitDenied,
 	crm.CodeForbidden:       exitDenied,
-	httpapi.CodeStepUp:      exitDenied,
+	app.CodeStepUp:          exitDenied,
 	signin.CodeSecondFactor: exitDenied,
 	signin.CodeSecondProof:  exitDenied,
 	signin.CodeTooMany:      exitDeadline,
@@ -242,7 +243,7 @@ func (c *cli) complain(cmd *cobra.Command, err error) {
 	if e.Code == crm.CodeUnavailable && c.asked != "" && e.Item == c.asked {
 		remedy = unreachable
 	}
-	if e.Code == httpapi.CodeStepUp && c.asked != "" {
+	if e.Code == app.CodeStepUp && c.asked != "" {
 		remedy = c.asked + "/signin is where you sign in"
 	}
 	if e.Code == codeUsage && cmd != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/datafile"
@@ -180,10 +181,10 @@ func massFields(ctx context.Context, api *httpapi.Client, schema *crm.Schema, e 
 const maxExamples = 5
 
 // preview says how many records a mass update finds, and which the first ones are.
-func (c *cli) preview(ctx context.Context, api *httpapi.Client, m httpapi.MassUpdate) (massText, error) {
+func (c *cli) preview(ctx context.Context, cl *httpapi.Client, m httpapi.MassUpdate) (massText, error) {
 	t := massText{SchemaVersion: schemaVersion, Examples: []string{}, Refused: []httpapi.Refused{}}
 	if m.Verb == "restore" {
-		for d, err := range api.Deleted(ctx, httpapi.BinQuery{Entity: m.Entity, Filter: m.Filter, Limit: query.MaxLimit}) {
+		for d, err := range cl.Deleted(ctx, httpapi.BinQuery{Entity: m.Entity, Filter: m.Filter, Limit: query.MaxLimit}) {
 			if err != nil {
 				return t, err
 			}
@@ -193,18 +194,18 @@ func (c *cli) preview(ctx context.Context, api *httpapi.Client, m httpapi.MassUp
 		}
 		return t, nil
 	}
-	_, e, err := entityOf(ctx, api, m.Entity)
+	_, e, err := entityOf(ctx, cl, m.Entity)
 	if err != nil {
 		return t, err
 	}
-	page, _, err := api.Page(ctx, m.Entity, httpapi.Query{Filter: m.Filter, Sort: "id", Limit: maxExamples, Asked: httpapi.Asked{Fields: e.Title}})
+	page, _, err := cl.Page(ctx, m.Entity, httpapi.Query{Filter: m.Filter, Sort: "id", Limit: maxExamples, Asked: httpapi.Asked{Fields: e.Title}})
 	if err != nil {
 		return t, err
 	}
 	for _, it := range page.Items {
 		t.count(it.Title(e))
 	}
-	all, _, err := api.Report(ctx, httpapi.Summary{Entity: m.Entity, Measure: "count", Filter: m.Filter})
+	all, _, err := cl.Report(ctx, api.Summary{Entity: m.Entity, Measure: "count", Filter: m.Filter})
 	if err != nil {
 		return t, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -17,7 +18,7 @@ type reportText struct {
 }
 
 func (c *cli) reportCommand() *cobra.Command {
-	var s httpapi.Summary
+	var s api.Summary
 	cmd := &cobra.Command{
 		Use: "report ENTITY", Short: "Group, count and add up records", Args: want("ENTITY"), ValidArgsFunction: c.live(entityNames), Annotations: map[string]string{runsAlone: ""},
 		Long: `Group the records of an entity and count or add them up. A group is a field, or a
@@ -40,19 +41,19 @@ exchange rate of the day of its order, invoice or other record. See docs/currenc
 		if cmd.Flags().Changed("limit") && s.Limit < 1 {
 			return usage("--limit", "%d is not 1 or more", s.Limit)
 		}
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
 		s.Entity, s.Titles = args[0], c.form == formTable
-		return c.showReport(cmd.Context(), api, s)
+		return c.showReport(cmd.Context(), cl, s)
 	}
 	cmd.AddCommand(c.reportList(), c.reportSave(), c.reportRun(), c.reportRemove())
 	return cmd
 }
 
 // reportFlags are those that say what a report computes.
-func (c *cli) reportFlags(cmd *cobra.Command, s *httpapi.Summary) {
+func (c *cli) reportFlags(cmd *cobra.Command, s *api.Summary) {
 	f := cmd.Flags()
 	f.StringVar(&s.Group, "group", "", "fields to group by, such as account.name,order_date:month")
 	f.StringVar(&s.Measure, "measure", "count", "what to compute, such as 'count, sum(amount) as total'")
@@ -65,8 +66,8 @@ func (c *cli) reportFlags(cmd *cobra.Command, s *httpapi.Summary) {
 	c.completeFlag(cmd, "group", fieldList)
 }
 
-func (c *cli) showReport(ctx context.Context, api *httpapi.Client, s httpapi.Summary) error {
-	r, _, err := api.Report(ctx, s)
+func (c *cli) showReport(ctx context.Context, cl *httpapi.Client, s api.Summary) error {
+	r, _, err := cl.Report(ctx, s)
 	if err != nil {
 		return err
 	}

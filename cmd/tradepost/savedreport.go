@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/httpapi"
@@ -36,8 +37,8 @@ func (c *cli) reportList() *cobra.Command {
 }
 
 func (c *cli) reportSave() *cobra.Command {
-	var s httpapi.Summary
-	var r httpapi.SavedReport
+	var s api.Summary
+	var r api.SavedReport
 	var wait waitFlag
 	cmd := &cobra.Command{
 		Use: "save ENTITY NAME", Short: "Keep a report under a name; one of yours that has it is replaced", Args: want("ENTITY", "NAME"), ValidArgsFunction: c.live(entityNames),
@@ -52,8 +53,8 @@ func (c *cli) reportSave() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Entity, r.Name = args[0], args[1]
 		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = s.Group, s.Measure, s.Filter, s.Period, s.Sort, s.Limit, s.Currency, s.RateDate
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			return api.SaveReport(ctx, r, w)
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return cl.SaveReport(ctx, r, w)
 		})
 	}
 	return cmd
@@ -104,8 +105,8 @@ func (c *cli) reportRemove() *cobra.Command {
 }
 
 // findReport returns the saved report that a name or an id stands for.
-func findReport(ctx context.Context, api *httpapi.Client, name string) (httpapi.SavedReport, error) {
-	reports, err := api.SavedReports(ctx)
+func findReport(ctx context.Context, cl *httpapi.Client, name string) (api.SavedReport, error) {
+	reports, err := cl.SavedReports(ctx)
 	var known []string
 	for _, r := range reports {
 		if r.ID == name || crm.FoldText(r.Name) == crm.FoldText(name) {
@@ -116,5 +117,5 @@ func findReport(ctx context.Context, api *httpapi.Client, name string) (httpapi.
 	if err == nil {
 		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "there is no saved report of this name that you see" + query.Suggest(name, known)}
 	}
-	return httpapi.SavedReport{}, err
+	return api.SavedReport{}, err
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/httpapi"
@@ -44,7 +45,7 @@ func (c *cli) viewList() *cobra.Command {
 }
 
 func (c *cli) viewSave() *cobra.Command {
-	var v httpapi.ViewText
+	var v api.View
 	var wait waitFlag
 	cmd := &cobra.Command{
 		Use: "save ENTITY NAME", Short: "Keep a list under a name; one of that name is replaced", Args: want("ENTITY", "NAME"), ValidArgsFunction: c.live(entityNames),
@@ -60,8 +61,8 @@ func (c *cli) viewSave() *cobra.Command {
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		v.Entity, v.Name = args[0], args[1]
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			return api.SaveView(ctx, v, w)
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return cl.SaveView(ctx, v, w)
 		})
 	}
 	return cmd
@@ -84,8 +85,8 @@ func (c *cli) viewRemove() *cobra.Command {
 }
 
 // findView returns the view that a name or an id stands for.
-func findView(ctx context.Context, api *httpapi.Client, entity, name string) (httpapi.ViewText, error) {
-	views, err := api.Views(ctx, entity)
+func findView(ctx context.Context, cl *httpapi.Client, entity, name string) (api.View, error) {
+	views, err := cl.Views(ctx, entity)
 	var known []string
 	for _, v := range views {
 		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
@@ -96,7 +97,7 @@ func findView(ctx context.Context, api *httpapi.Client, entity, name string) (ht
 	if err == nil {
 		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "you have no such view of " + entity + query.Suggest(name, known)}
 	}
-	return httpapi.ViewText{}, err
+	return api.View{}, err
 }
 
 func (c *cli) favouriteCommand() *cobra.Command {

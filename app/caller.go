@@ -1,0 +1,55 @@
+package app
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// ClusterActor is the actor of the edits that a node makes on its own behalf, such as alerts.
+// No token is ever issued for it.
+const ClusterActor = "cluster"
+
+// A Channel is the way by which a caller reaches the application. The audit log records it.
+type Channel string
+
+// The channels.
+const (
+	API    Channel = "api"     // the HTTP API, and so the web app and the CLI
+	Portal Channel = "portal"  // the customer portal
+	SignIn Channel = "sign-in" // changes of passwords, passkeys and other credentials
+	Job    Channel = "job"     // an import or its undo
+	System Channel = "system"  // scheduled work and alerts
+)
+
+// A Caller says who acts, and by which channel.
+type Caller struct {
+	Actor           string // whose permissions apply
+	Channel         Channel
+	Session         string    // id of the browser session; "" for a token or background work
+	AuthenticatedAt time.Time // of the last interactive login at this node; zero: none
+}
+
+// RecentLogin is how long an authentication counts as recent.
+const RecentLogin = 15 * time.Minute
+
+// RequireRecentSession guards administrative operations. It returns an error with [CodeStepUp]
+// if the caller has a browser session and did not authenticate within [RecentLogin]. Callers
+// with a token are exempt.
+func (c Caller) RequireRecentSession(now time.Time) error {
+	if c.Session == "" || now.Sub(c.AuthenticatedAt) < RecentLogin {
+		return nil
+	}
+	return &crm.Error{Code: CodeStepUp, Item: "session", Message: "this operation requires a recent sign-in: confirm with your password or passkey, and try again"}
+}
+
+// RequireRecentLogin guards operations that disclose or erase personal data. The user must have
+// signed in interactively within [RecentLogin], even when calling with a token. Service accounts
+// and the node's operator are exempt. The error has [CodeStepUp].
+func (c Caller) RequireRecentLogin(now time.Time) error {
+	if c.Session != "" || !access.Asks(c.Actor) || access.IsConnector(c.Actor) || now.Sub(c.AuthenticatedAt) < RecentLogin {
+		return c.RequireRecentSession(now)
+	}
+	return &crm.Error{Code: CodeStepUp, Item: c.Actor, Message: "this operation requires a recent sign-in, and a token is not enough: sign in at this node in a browser, and try again within 15 minutes"}
+}

@@ -1,0 +1,106 @@
+package app
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// LiveRecord is [AnyRecord], but fails with crm.CodeDeleted or crm.CodeErased for a deleted record.
+func LiveRecord(rd *store.Reader, entity string, id crm.RecordID) (*crm.Entity, *crm.Record, error) {
+	e, rec, err := AnyRecord(rd, entity, id)
+	if err == nil && rec.Deleted && rec.Erased() {
+		return e, rec, &crm.Error{Code: crm.CodeErased, Item: id.String(), Message: "the " + strings.ToLower(e.Label) + " was erased, because the person asked for that; nothing brings it back"}
+	}
+	if err == nil && rec.Deleted {
+		err = &crm.Error{Code: crm.CodeDeleted, Item: id.String(), Message: "the " + strings.ToLower(e.Label) + " was deleted; restore it with POST …/restore"}
+	}
+	return e, rec, err
+}
+
+// AnyRecord returns a record even if it is deleted. For a merged record it returns the survivor.
+// The error has crm.CodeNotFound if the reader does not show it.
+func AnyRecord(rd *store.Reader, entity string, id crm.RecordID) (*crm.Entity, *crm.Record, error) {
+	e, err := EntityOf(rd.Schema(), entity)
+	if err != nil {
+		return nil, nil, err
+	}
+	rec, err := Survivor(rd, e, id)
+	if err == nil && rec == nil {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "this node holds no such " + strings.ToLower(e.Label)}
+	}
+	return e, rec, err
+}
+
+// Survivor returns the record with that id, or the one that it was merged into. It returns nil if
+// the reader shows neither.
+func Survivor(rd *store.Reader, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
+	rec, err := rd.Record(e.ID, id)
+	if err != nil || rec != nil && !rec.Deleted {
+		return rec, err
+	}
+	if kept, err := crm.Survivor(rd.Record, e.ID, id); kept != nil || err != nil {
+		return kept, err
+	}
+	return rec, nil
+}
+
+// EntityOf returns the entity with that name, or a crm.CodeUnknownEntity error that suggests one.
+func EntityOf(schema *crm.Schema, name string) (*crm.Entity, error) {
+	if e := schema.Entity(name); e != nil {
+		return e, nil
+	}
+	var known []string
+	for _, e := range schema.Entities {
+		known = append(known, e.Name)
+	}
+	return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: Truncate(name), Message: "no such entity" + query.Suggest(name, known)}
+}
+
+// UnknownField returns a crm.CodeUnknownField error that suggests a field of e.
+func UnknownField(e *crm.Entity, name string) error {
+	known := []string{"id"}
+	for _, f := range e.Shown() {
+		known = append(known, f.Name)
+	}
+	return &crm.Error{Code: crm.CodeUnknownField, Item: Truncate(name), Message: e.Name + " has no such field" + query.Suggest(name, known)}
+}
+
+// Edited yields the records of e that ops write, as each op would leave them. If fields are named,
+// it skips ops that write none of them.
+func Edited(rd *store.Reader, e *crm.Entity, ops []crm.Op, fields ...string) iter.Seq2[*crm.Record, error] {
+	relevant := func(c crm.Input) bool {
+		f := e.FieldByID(c.Field)
+		return len(fields) == 0 || f != nil && slices.Contains(fields, f.Name)
+	}
+	return func(yield func(*crm.Record, error) bool) {
+		for _, op := range ops {
+			if op.Entity != e.ID || !slices.ContainsFunc(op.Cells, relevant) {
+				continue
+			}
+			old, err := rd.Record(e.ID, op.Record)
+			r := op.Draft()
+			if old != nil {
+				r = old.With(&crm.Mutation{Ops: []crm.Op{op}})
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
+// TimeZone returns the zone with an IANA name, UTC for "". It refuses "Local", which means
+// something different at each node. The error has crm.CodeInvalid.
+func TimeZone(name string) (*time.Location, error) {
+	zone, err := time.LoadLocation(name)
+	if err != nil || name == "Local" {
+		return nil, Invalid("time_zone", "unknown time zone %q; use an IANA name such as Europe/Oslo", Truncate(name))
+	}
+	return zone, nil
+}

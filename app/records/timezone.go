@@ -1,0 +1,46 @@
+package records
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/clock"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// How many years of UTC offset changes a record stores, before and after the edit.
+const (
+	yearsBefore = 1
+	yearsAfter  = 20
+)
+
+// normalizeTimeZones validates the time zone of a calendar or user and stores the zone's offset
+// changes beside it. Decisions use the stored changes, because nodes may have different time
+// zone databases, or none.
+func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error {
+	for i, op := range req.Ops {
+		e := rd.Schema().EntityByID(op.Entity)
+		if e == nil {
+			continue
+		}
+		name, changes := e.Field("time_zone"), e.Field("clock_changes")
+		if name == nil || changes == nil {
+			continue
+		}
+		for _, c := range op.Cells {
+			if c.Field != name.ID {
+				continue
+			}
+			zone, err := app.TimeZone(c.Value.Str())
+			if err != nil {
+				return err
+			}
+			offsets := clock.ZoneOf(zone, now.AddDate(-yearsBefore, 0, 0), now.AddDate(yearsAfter, 0, 0))
+			cells := slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool { return c.Field == changes.ID })
+			req.Ops[i].Cells = append(cells, crm.Input{Field: changes.ID, Value: crm.TextValue(offsets.String())})
+		}
+	}
+	return nil
+}

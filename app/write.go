@@ -1,0 +1,187 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// CommitTimeout bounds how long a node may take to commit one edit.
+const CommitTimeout = 30 * time.Second
+
+// A Builder fills in the intent, ops and guards of an edit from what the caller sees. The actor
+// is already set. The Reader is valid until the Builder returns.
+type Builder func(rd *store.Reader, req *crm.Request) error
+
+// A Validator checks an edit against what its actor sees, and returns a *crm.Error if a value is
+// not acceptable. To normalize the edit it may replace elements of req.Ops, but it must not
+// modify the cells of an op in place: they belong to the caller.
+type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
+
+// Write builds an edit from a state that meets the demand and commits it. The steps are, in order:
+//
+//  1. lease: an offline branch takes edits only for a limited time;
+//  2. permissions, before any value is examined, so that an error reveals no hidden data;
+//  3. step-up authentication, if the edit changes privileges;
+//  4. validators and normalizers;
+//  5. field encryption, so that no plaintext reaches a disk or the network;
+//  6. audit: the entry is durable before the edit is;
+//  7. commit.
+//
+// When Write returns nil the edit is durable and readable at this node. The Receipt has an
+// outcome if the masters have already decided; otherwise [App.Await] returns it. If the masters
+// refuse the edit, the error is a [*Rejection]. After an error nothing has changed, except that
+// after crm.CodeTimeout or crm.CodeUnsynced the outcome is unknown.
+func (a *App) Write(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Receipt, error) {
+	var built crm.Request
+	req, err := a.prepare(ctx, c, d, func(rd *store.Reader, req *crm.Request) error {
+		if err := build(rd, req); err != nil {
+			return err
+		}
+		built = *req
+		return a.checkLease(c)
+	})
+	if err != nil {
+		return crm.Receipt{}, a.auditFailure(c, built, err)
+	}
+	if a.cfg.Audit != nil {
+		if err := a.cfg.Audit.Write(a.auditEntry(c, req)); err != nil {
+			return crm.Receipt{}, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
+	defer cancel()
+	receipt, err := a.cfg.Node.Commit(ctx, req)
+	if err = cmp.Or(Rejected(req.Intent, receipt.Outcome), err); err != nil {
+		return receipt, a.auditFailure(c, req, err)
+	}
+	return receipt, nil
+}
+
+// Commit is Write for an edit that is already built. The actor is the caller's, whatever req says.
+func (a *App) Commit(ctx context.Context, c Caller, req crm.Request) (crm.Receipt, error) {
+	return a.Write(ctx, c, crm.Demand{Level: crm.Local}, prebuilt(req))
+}
+
+// Try returns what Write would do now, without document numbers, and changes nothing. It needs
+// no lease. The Decision is not scoped to the caller: filter its records with [store.Reader.Show].
+func (a *App) Try(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Decision, error) {
+	req, err := a.prepare(ctx, c, d, build)
+	if err != nil {
+		return crm.Decision{}, err
+	}
+	return a.cfg.Node.Try(ctx, req)
+}
+
+func prebuilt(req crm.Request) Builder {
+	return func(_ *store.Reader, into *crm.Request) error {
+		*into = req
+		return nil
+	}
+}
+
+// checkLease lets the node's own alerts through: they must reach the masters when it reconnects.
+func (a *App) checkLease(c Caller) error {
+	if a.cfg.Lease == nil || c.Actor == ClusterActor {
+		return nil
+	}
+	return a.cfg.Lease()
+}
+
+// prepare builds an edit and runs steps 2 to 5 of Write on it.
+func (a *App) prepare(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Request, error) {
+	req := crm.Request{Actor: c.Actor}
+	f, err := a.read(ctx, c, d, func(rd, all *store.Reader) error {
+		if err := build(rd, &req); err != nil {
+			return err
+		}
+		req.Actor, req.Ops = c.Actor, slices.Clone(req.Ops)
+		now := a.cfg.Now()
+		if err := authorize(rd, req); err != nil {
+			return err
+		}
+		if access.Empowers(rd.Schema(), req.Ops) {
+			if err := c.RequireRecentSession(now); err != nil {
+				return err
+			}
+		}
+		for _, validate := range a.cfg.Validators {
+			if err := validate(rd, &req, now); err != nil {
+				return err
+			}
+		}
+		return a.encrypt(all, &req)
+	})
+	if err == nil && f.Connected {
+		err = requireApprover(req.Ops)
+	}
+	return req, err
+}
+
+// authorize refuses what the actor may not do. A customer's link to a record that they cannot see
+// gets the same error whether or not the record exists.
+func authorize(rd *store.Reader, req crm.Request) error {
+	if access.IsCustomer(req.Actor) {
+		for _, op := range req.Ops {
+			for _, c := range op.Cells {
+				f := rd.Schema().EntityByID(op.Entity).FieldByID(c.Field)
+				if f.Kind != crm.Link || c.Value.IsNull() {
+					continue
+				}
+				if _, _, err := LiveRecord(rd, f.Target, c.Value.Link()); err != nil {
+					return InParam(f.Name, err)
+				}
+			}
+		}
+	}
+	return rd.Permit(req.Ops)
+}
+
+func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {
+	if a.cfg.Keys == nil {
+		return nil
+	}
+	edge := a.cfg.Keys.Edge(rd, a.cfg.Site)
+	if err := edge.Guards(req.Guards); err != nil {
+		return err
+	}
+	req.Ops, err = edge.Ops(req.Ops)
+	return err
+}
+
+// requireApprover refuses self-approved break-glass access, which only an offline branch may grant.
+func requireApprover(ops []crm.Op) error {
+	for _, op := range ops {
+		if op.Entity == crm.EntityEmergency && op.Draft().Value(crm.EmergencyAlone).Bool() {
+			return &crm.Error{Code: crm.CodeForbidden, Item: "alone", Message: "this node is online, so a second person must approve the access"}
+		}
+	}
+	return nil
+}
+
+func (a *App) auditEntry(c Caller, req crm.Request) audit.Entry {
+	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Action: req.Intent, Way: string(c.Channel)}
+	for i, op := range req.Ops {
+		if i == 0 || op.Record != req.Ops[i-1].Record {
+			e.Records = append(e.Records, op.Record)
+		}
+	}
+	return e
+}
+
+// auditFailure logs why an edit failed and returns that error, or the audit log's. An edit that
+// could not even be built has nothing to log.
+func (a *App) auditFailure(c Caller, req crm.Request, cause error) error {
+	if a.cfg.Audit == nil || len(req.Ops) == 0 {
+		return cause
+	}
+	e := a.auditEntry(c, req)
+	e.Outcome = string(ErrorOf(cause).Code)
+	return cmp.Or(a.cfg.Audit.Add(e), cause)
+}
