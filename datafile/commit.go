@@ -25,6 +25,7 @@ type step struct {
 	edit  Edit
 	seen  crm.Token   // of a change
 	cells []crm.Input // of a creation
+	seq   crm.Seq     // of its Mutation, once that is committed and while it is unconfirmed
 }
 
 func (s *step) op() crm.Op {
@@ -64,26 +65,52 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 		}
 		return nil
 	}
-	edits := make([]Edit, len(steps))
-	for i, s := range steps {
-		edits[i] = s.edit
+	var edits []Edit
+	for _, s := range steps {
+		if !r.Retry.hasLogged(s.edit) {
+			edits = append(edits, s.edit)
+		}
 	}
 	if err := r.log(edits); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	rows := mutationRows
+	if r.Retry != nil {
+		rows = 1
+	}
+	g, sending := errgroup.WithContext(ctx)
 	g.SetLimit(inFlight)
 	for _, some := range r.bundles(steps) {
 		g.Go(func() error {
-			for part := range slices.Chunk(some, mutationRows) {
-				if err := r.sendAll(ctx, part); err != nil {
+			for part := range slices.Chunk(some, rows) {
+				if err := r.sendAll(sending, part); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil || r.Retry == nil {
+		return err
+	}
+	return r.confirm(ctx, steps)
+}
+
+// confirm waits for the outcomes of steps that each have a Mutation of their own.
+func (r *runner) confirm(ctx context.Context, steps []*step) error {
+	for _, s := range steps {
+		if s.seq == 0 {
+			continue
+		}
+		o, err := Outcome(ctx, r.Node, s.seq)
+		if why := outcomeError(o); err == nil && why != nil {
+			err = r.refused(ctx, s, why)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // bundles cuts the steps into what may be under way at once: those of one entity, in
@@ -122,6 +149,9 @@ func (s *step) parent(e *crm.Entity) crm.RecordID {
 }
 
 func (r *runner) log(edits []Edit) error {
+	if len(edits) == 0 {
+		return nil
+	}
 	r.logging.Lock()
 	defer r.logging.Unlock()
 	return r.Log(edits)
@@ -143,9 +173,10 @@ func (r *runner) sendAll(ctx context.Context, steps []*step) error {
 		for i, s := range steps {
 			req.Ops[i] = s.op()
 		}
-		_, err := r.Node.Commit(ctx, req)
+		seq, err := submit(ctx, r.Node, req)
 		if err == nil {
 			for _, s := range steps {
+				s.seq = seq
 				r.took(s)
 			}
 		}
@@ -153,14 +184,19 @@ func (r *runner) sendAll(ctx context.Context, steps []*step) error {
 	}, func(s *step, err error) error { return r.refused(ctx, s, err) })
 }
 
+// took records that the node has taken a step.
 func (r *runner) took(s *step) {
-	switch {
-	case s.made != nil:
-		s.made.err = nil
-	case s.edit.Changes == nil:
-		s.it.fate = &r.fates.Created
-	default:
-		s.it.fate = &r.fates.Updated
+	var seqs []crm.Seq
+	if s.seq != 0 {
+		seqs = []crm.Seq{s.seq}
+	}
+	if s.made != nil {
+		s.made.err, s.made.seqs = nil, seqs
+		return
+	}
+	s.it.fate, s.it.record, s.it.seqs = Updated, s.edit.Record, append(s.it.seqs, seqs...)
+	if s.edit.Changes == nil {
+		s.it.fate = Created
 	}
 }
 
@@ -182,6 +218,8 @@ func (r *runner) refused(ctx context.Context, s *step, why error) error {
 			s.it.have = newCurrent(rd, rec)
 		} else if rec != nil {
 			bad = r.m.rowError(s.it.d.row, -1, gone(r.m.entity, rec))
+		} else {
+			bad = &rowError{line: bad.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists where you cannot see it, such as in another territory; use another key, or ask an administrator"}
 		}
 		return err
 	})
@@ -193,10 +231,7 @@ func (r *runner) refused(ctx context.Context, s *step, why error) error {
 		return nil
 	}
 	if again := r.plan(s.it); again != nil {
-		if err := r.log([]Edit{again.edit}); err != nil {
-			return err
-		}
-		return r.sendAll(ctx, []*step{again})
+		return r.commit(ctx, []*step{again})
 	}
 	return nil
 }

@@ -9,4 +9,7 @@
 //
 // Every record that is made has an id that follows from its key, or from file and
 // line, so that a row which is imported again makes nothing twice.
+//
+// At a branch the results are [Tentative] until the masters have decided the Mutations. The rows
+// that they do not confirm are imported again in a second pass, a [Retry].
 package datafile

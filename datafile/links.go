@@ -25,8 +25,9 @@ type made struct {
 	linkText
 	d     *draft
 	id    crm.RecordID
-	round int   // 1: it links to nothing that is made; else one more than what it links to
-	err   error // why it could not be made; errUnmade until it is
+	round int       // 1: it links to nothing that is made; else one more than what it links to
+	err   error     // why it could not be made; errUnmade until it is
+	seqs  []crm.Seq // the Mutation that creates it, if that is unconfirmed
 }
 
 var errUnmade = &crm.Error{Code: crm.CodeInternal, Message: "a record was to be made and was not"}
@@ -71,9 +72,20 @@ func (r *runner) lookUp(rd *store.Reader, by *crm.Field, list []linkText) error 
 		}
 		if r.begun[rec.ID] { // by this import, before it was interrupted
 			delete(r.begun, rec.ID)
-			r.fates.Linked++
+			r.countLink(Edit{Entity: rec.Entity, Record: rec.ID}, newCurrent(rd, rec).pendingSeqs())
 		}
 	})
+}
+
+// countLink counts a record that was created for a link, by Mutations that may be unconfirmed.
+func (r *runner) countLink(e Edit, seqs []crm.Seq) {
+	if r.Retry.hasLogged(e) {
+		return
+	}
+	r.fates.Linked++
+	if seqs != nil {
+		r.tentative(Tentative{Entity: e.Entity, Record: e.Record, Counts: Counts{Linked: 1}, Seqs: seqs})
+	}
 }
 
 // draftMissing drafts the records that links of the drafts name, that nobody has, and
@@ -137,7 +149,7 @@ func (r *runner) make(ctx context.Context) error {
 		}
 		for _, m := range all[:n] {
 			if m.err == nil {
-				r.fates.Linked++
+				r.countLink(Edit{Entity: m.m.entity.ID, Record: m.id}, m.seqs)
 			} else if crm.CodeOf(m.err) == crm.CodeExists { // it was renamed since, or deleted
 				m.err = r.still(ctx, m)
 			}

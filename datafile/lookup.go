@@ -22,6 +22,9 @@ func (r *runner) existing(rd *store.Reader, items []*item) error {
 			it.bad = r.m.rowError(it.d.row, -1, gone(r.m.entity, rec))
 		default:
 			it.have = newCurrent(rd, rec)
+			if r.Retry != nil && r.m.key != nil && lostKey(rec, r.m.key.ID) {
+				delete(it.d.values, r.m.key) // see reportLostKeys
+			}
 		}
 	}
 	return nil

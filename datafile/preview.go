@@ -41,7 +41,7 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]R
 	defer close()
 	out := []Row{}
 	r := p.runner(Run{Node: node, Actor: actor, Dry: true, Done: func(int64, Fates) error { return nil }})
-	r.told = func(it *item) { out = append(out, r.preview(it)) }
+	r.told = func(it *item, p *Problem) { out = append(out, r.preview(it, p)) }
 	for range n {
 		row, err := t.next()
 		if errors.Is(err, io.EOF) {
@@ -61,11 +61,10 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]R
 	return out, r.flush(ctx)
 }
 
-func (r *runner) preview(it *item) Row {
-	row := Row{Line: it.row.line, Cells: it.row.cells, Fate: r.fateOf(it)}
-	if n := len(r.fates.Problems); n > 0 && r.fates.Problems[n-1].Row == row.Line {
-		last := r.fates.Problems[n-1]
-		row.Columns, row.Message = last.Columns, last.Message
+func (r *runner) preview(it *item, p *Problem) Row {
+	row := Row{Line: it.row.line, Cells: it.row.cells, Fate: fateOf(it)}
+	if p != nil {
+		row.Columns, row.Message = p.Columns, p.Message
 	}
 	if it.d == nil {
 		return row
@@ -90,19 +89,14 @@ func (r *runner) preview(it *item) Row {
 	return row
 }
 
-func (r *runner) fateOf(it *item) string {
-	n := &r.fates
+func fateOf(it *item) string {
 	switch {
 	case it.skip != "":
 		return Skipped
 	case it.bad != nil:
 		return Failed
-	case it.fate == &n.Created:
-		return Created
-	case it.fate == &n.Updated:
-		return Updated
 	}
-	return Unchanged
+	return it.fate
 }
 
 // filling returns the columns that go to a field, or to a part of it.

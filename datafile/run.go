@@ -18,6 +18,7 @@ import (
 type Node interface {
 	Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error)
 	Commit(ctx context.Context, req crm.Request) (crm.Receipt, error)
+	Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error)
 }
 
 // Bounds of a run. Memory goes with them, and not with the file.
@@ -37,6 +38,11 @@ type Run struct {
 	Actor string
 	Dry   bool  // look everything up, and edit nothing
 	From  int64 // offset in the file that an interrupted run came to; 0: the start
+
+	// Pending is at most the number of the first Mutation that an interrupted run left unconfirmed; 0: it left none.
+	Pending crm.Seq
+	// Retry makes this run the second pass; nil: it is the first.
+	Retry *Retry
 
 	// Begun are the edits that an interrupted run was about to make beyond From: some
 	// were made. Those are counted as of this run.
@@ -63,7 +69,8 @@ type Change struct {
 // Fates are what became of some rows that follow each other.
 type Fates struct {
 	Counts
-	Problems []Problem // by row
+	Problems  []Problem   // by row
+	Tentative []Tentative // the results that the masters have yet to confirm
 }
 
 // Counts says what became of rows.
@@ -76,21 +83,25 @@ type Counts struct {
 	Partial   int `json:"partial,omitempty"`       // of the first three: without a value that cannot be used
 	Linked    int `json:"created_links,omitempty"` // further records, made because rows link to them
 	Alike     int `json:"alike,omitempty"`         // of Created: may be there twice now
+	Pending   int `json:"pending"`                 // rows that await the masters; the other counts include them, and may still change
 }
 
 // Rows returns how many rows are counted.
 func (n Counts) Rows() int { return n.Created + n.Updated + n.Unchanged + n.Failed + n.Skipped }
 
 // Add adds m to n.
-func (n *Counts) Add(m Counts) {
-	n.Created += m.Created
-	n.Updated += m.Updated
-	n.Unchanged += m.Unchanged
-	n.Failed += m.Failed
-	n.Skipped += m.Skipped
-	n.Partial += m.Partial
-	n.Linked += m.Linked
-	n.Alike += m.Alike
+func (n *Counts) Add(m Counts) { n.add(m, 1) }
+
+func (n *Counts) add(m Counts, sign int) {
+	n.Created += sign * m.Created
+	n.Updated += sign * m.Updated
+	n.Unchanged += sign * m.Unchanged
+	n.Failed += sign * m.Failed
+	n.Skipped += sign * m.Skipped
+	n.Partial += sign * m.Partial
+	n.Linked += sign * m.Linked
+	n.Alike += sign * m.Alike
+	n.Pending += sign * m.Pending
 }
 
 // A Problem is a row that failed, was left out, or came in without a value that
@@ -110,18 +121,25 @@ type runner struct {
 	Run
 	*Plan
 	links map[linkKey][]crm.RecordID // what links lead to, as far as it is known
-	said  map[crm.RecordID]uint64    // what the last row of a key has said
+	said  map[crm.RecordID]lastRow   // by key
 	begun map[crm.RecordID]bool      // by an interrupted run: whether it was to create the record
 	seed  maphash.Seed
 
-	told func(*item) // called with each row that has its fate, unless nil
+	told func(*item, *Problem) // called with each row that has its fate, unless nil
 
 	logging sync.Mutex // held while Log is called
 	wave
 }
 
+// A lastRow is the most recent row with some key.
+type lastRow struct {
+	hash uint64
+	seqs []crm.Seq // see item
+}
+
 // Run imports the rows of the file. It returns when all have their fate, when ctx
 // ends, or when the node cannot take more; Done has told how far it came by then.
+// A second pass returns ErrOffline if it cannot learn an outcome.
 func (p *Plan) Run(ctx context.Context, run Run) error {
 	t, close, err := p.open()
 	if err != nil {
@@ -131,7 +149,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	r := p.runner(run)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	rows := p.read(ctx, t, run.From)
+	rows := r.read(ctx, t)
 	for c := range rows {
 		for _, it := range c.items {
 			if r.repeats(it) || r.follows(it) || len(r.items) == waveRows || r.bytes >= waveBytes {
@@ -155,7 +173,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 }
 
 func (p *Plan) runner(run Run) *runner {
-	r := &runner{Run: run, Plan: p, links: map[linkKey][]crm.RecordID{}, said: map[crm.RecordID]uint64{}, begun: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
+	r := &runner{Run: run, Plan: p, links: map[linkKey][]crm.RecordID{}, said: map[crm.RecordID]lastRow{}, begun: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
 	for _, e := range run.Begun {
 		r.begun[e.Record] = r.begun[e.Record] || e.Changes == nil
 	}
@@ -165,14 +183,16 @@ func (p *Plan) runner(run Run) *runner {
 
 // An item is a row on its way.
 type item struct {
-	row   fileRow
-	d     *draft    // nil: it has its fate
-	first *item     // the row before it that says the same of the same key
-	have  *current  // the record that has its key
-	fate  *int      // of Fates.Counts; nil: not known
-	bad   *rowError // why it failed
-	skip  string    // the pattern that leaves it out
-	like  bool      // what it creates may be there under another key
+	row    fileRow
+	d      *draft       // nil: it has its fate
+	first  *item        // the row before it that says the same of the same key
+	have   *current     // the record that has its key
+	fate   string       // Created, Updated or Unchanged; "": not known
+	record crm.RecordID // that it edits
+	seqs   []crm.Seq    // the unconfirmed Mutations that its fate depends on
+	bad    *rowError    // why it failed
+	skip   string       // the pattern that leaves it out
+	like   bool         // what it creates may be there under another key
 }
 
 // A chunk is some rows that were read, and why there are no more; nil if they are the last.
@@ -181,22 +201,24 @@ type chunk struct {
 	err   error
 }
 
-// read reads the rows that end after from, and makes drafts of them, ahead of those who
+// read reads the rows of the run, and makes drafts of them, ahead of those who
 // range over the channel. They must do so until it is closed.
-func (p *Plan) read(ctx context.Context, t *fileTable, from int64) <-chan chunk {
+func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 	out := make(chan chunk, 2)
 	go func() {
 		defer close(out)
 		for last := false; !last; {
 			c, size := chunk{}, 0
-			for len(c.items) < waveRows/4 && size < waveBytes/4 && !last {
+			for len(c.items) < waveRows/4 && size < waveBytes/4 {
 				row, err := t.next()
 				last = err != nil
 				if err != nil && !errors.Is(err, io.EOF) {
 					c.err = err
 				}
-				if !last && row.end > from {
-					it := p.item(row)
+				if last {
+					break
+				}
+				if it := r.selected(row); it != nil {
 					c.items, size = append(c.items, it), size+it.row.bytes()
 				}
 			}
@@ -208,6 +230,18 @@ func (p *Plan) read(ctx context.Context, t *fileTable, from int64) <-chan chunk 
 		}
 	}()
 	return out
+}
+
+// selected returns the item of a row, nil if the row is not part of the run.
+func (r *runner) selected(row fileRow) *item {
+	if r.Retry != nil {
+		if it := r.item(row); r.Retry.includes(it) && row.end > r.From {
+			return it
+		}
+	} else if row.end > r.From {
+		return r.item(row)
+	}
+	return nil
 }
 
 func (p *Plan) item(row fileRow) *item {
@@ -254,8 +288,8 @@ func (r *runner) add(it *item) {
 		return
 	}
 	hash := r.hash(it.row)
-	if was, ok := r.said[it.d.id]; ok && was == hash && it.d.row.left == nil {
-		it.fate, it.d = &r.fates.Unchanged, nil
+	if was, ok := r.said[it.d.id]; ok && was.hash == hash && it.d.row.left == nil {
+		it.fate, it.seqs, it.d = Unchanged, was.seqs, nil
 		return
 	}
 	if it.first = r.byID[it.d.id]; it.first == nil {
@@ -284,7 +318,7 @@ func (r *runner) remember() {
 	}
 	for id, it := range r.byID {
 		if it.bad == nil {
-			r.said[id] = r.hash(it.row)
+			r.said[id] = lastRow{r.hash(it.row), it.seqs}
 		}
 	}
 }

@@ -1,7 +1,9 @@
 package datafile
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -34,7 +36,65 @@ type Undone struct {
 // Take takes back edits that were logged together. Those that were logged last are to be
 // taken back first. What never came to be is passed over. After an error nothing counts: what
 // was taken back by then is counted when the edits are taken once more.
-func (u Undo) Take(ctx context.Context, edits []Edit) (n Undone, err error) {
+//
+// A connected node waits for the masters. If they refuse anything, the rest is taken back one record
+// at a time. An offline node counts what it has stored.
+func (u Undo) Take(ctx context.Context, edits []Edit) (Undone, error) {
+	var left []func()
+	report := u.Left
+	u.Left = func(entity string, id crm.RecordID, title, why string) {
+		left = append(left, func() { report(entity, id, title, why) })
+	}
+	var seqs []crm.Seq
+	n, err := u.take(ctx, edits, mutationRows, func(req crm.Request) error {
+		seq, err := submit(ctx, u.Node, req)
+		if seq != 0 {
+			seqs = append(seqs, seq)
+		}
+		return err
+	})
+	if err != nil {
+		return n, err
+	}
+	refused := false
+	for _, seq := range seqs {
+		why, err := u.refusal(ctx, seq)
+		if errors.Is(err, ErrOffline) {
+			break
+		}
+		if err != nil {
+			return n, err
+		}
+		refused = refused || why != nil
+	}
+	if refused {
+		left = nil
+		n, err = u.take(ctx, edits, 1, func(req crm.Request) error {
+			seq, err := submit(ctx, u.Node, req)
+			if seq == 0 {
+				return err
+			}
+			why, err := u.refusal(ctx, seq)
+			if errors.Is(err, ErrOffline) {
+				return nil
+			}
+			return cmp.Or(err, why)
+		})
+	}
+	for _, tell := range left {
+		tell()
+	}
+	return n, err
+}
+
+// refusal waits for the outcome of a Mutation, and returns why it is not stored in full, nil if it is.
+func (u Undo) refusal(ctx context.Context, seq crm.Seq) (why, err error) {
+	o, err := Outcome(ctx, u.Node, seq)
+	return outcomeError(o), err
+}
+
+// take takes back the edits with commit, in Mutations of at most size ops.
+func (u Undo) take(ctx context.Context, edits []Edit, size int, commit func(crm.Request) error) (n Undone, err error) {
 	var ops []crm.Op
 	if err := await(ctx, u.Node); err != nil {
 		return n, err
@@ -64,9 +124,9 @@ func (u Undo) Take(ctx context.Context, edits []Edit) (n Undone, err error) {
 		}
 		return nil
 	})
-	for part := range slices.Chunk(ops, mutationRows) {
+	for part := range slices.Chunk(ops, size) {
 		if err == nil {
-			err = u.send(ctx, part, &n)
+			err = u.send(ctx, part, commit, &n)
 		}
 	}
 	return n, err
@@ -172,9 +232,9 @@ func linked(rd *store.Reader, rec *crm.Record) (string, error) {
 }
 
 // send commits the ops, in parts if some are refused: those records stay.
-func (u Undo) send(ctx context.Context, ops []crm.Op, n *Undone) error {
+func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *Undone) error {
 	return settle(ops, func(ops []crm.Op) error {
-		_, err := u.Node.Commit(ctx, crm.Request{Actor: u.Actor, Intent: "import.undo", Ops: ops})
+		err := commit(crm.Request{Actor: u.Actor, Intent: "import.undo", Ops: ops})
 		for _, op := range ops {
 			switch {
 			case err != nil:

@@ -1,7 +1,9 @@
 package datafile
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -33,14 +35,15 @@ func (r *runner) flush(ctx context.Context) error {
 	if err := r.settle(ctx); err != nil {
 		return err
 	}
+	unsure, err := r.mayHaveLost(ctx)
+	if err != nil {
+		return err
+	}
 	for _, it := range r.items {
-		r.tell(it)
-		if r.told != nil {
-			r.told(it)
-		}
+		r.count(it, unsure)
 	}
 	r.remember()
-	err := r.Done(r.items[len(r.items)-1].row.end, r.fates)
+	err = r.Done(r.items[len(r.items)-1].row.end, r.fates)
 	r.clear()
 	return err
 }
@@ -85,13 +88,16 @@ func (r *runner) settle(ctx context.Context) error {
 			steps = append(steps, st)
 		}
 	}
-	return r.commit(ctx, steps)
+	if err := r.commit(ctx, steps); err != nil || r.Retry == nil || r.m.key == nil {
+		return err
+	}
+	return r.reportLostKeys(ctx, drafts)
 }
 
 // await lets the masters catch up. A branch that is cut off has nobody to wait for.
 func await(ctx context.Context, n Node) error {
 	for {
-		f, err := n.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
+		f, err := freshness(ctx, n)
 		if err != nil || !f.Connected || f.Pending <= maxPending {
 			return err
 		}
@@ -103,67 +109,131 @@ func await(ctx context.Context, n Node) error {
 	}
 }
 
-// tell counts an item and says what is wrong with it.
-func (r *runner) tell(it *item) {
-	row, n := it.row, &r.fates
+// mayHaveLost reports whether records of earlier waves may be missing because the masters have
+// rejected their Mutations. The second pass will create those that are valid.
+func (r *runner) mayHaveLost(ctx context.Context) (bool, error) {
+	if r.Pending == 0 || r.Retry != nil {
+		return false, nil
+	}
+	f, err := freshness(ctx, r.Node)
+	return f.Seq >= r.Pending+crm.Seq(f.Pending), err
+}
+
+// missesRecord reports whether a row failed for want of a record that the import itself may create.
+func (r *runner) missesRecord(it *item) bool {
+	if it.bad == nil {
+		return false
+	}
+	return it.bad.code == crm.CodeDependsOn ||
+		it.bad.code == crm.CodeNotFound && slices.ContainsFunc(r.m.branches, func(b *branch) bool { return b.m.entity == r.m.entity })
+}
+
+// count adds the result of a row to the wave's fates. If records may be missing, a row that needs
+// one is deferred to the second pass.
+func (r *runner) count(it *item, mayHaveLost bool) {
+	if it.first != nil {
+		it.fate, it.bad, it.skip, it.seqs = Unchanged, it.first.bad, it.first.skip, it.first.seqs
+	}
+	n, problem := r.result(it)
+	t := Tentative{Line: it.row.line, Entity: r.m.entity.ID, Record: it.record}
+	if r.m.key != nil {
+		t.Key = r.m.key.ID
+	}
+	switch {
+	case r.Retry != nil:
+		n, problem = r.Retry.correct(t.Line, n, problem)
+	case mayHaveLost && r.missesRecord(it):
+		n, problem = Counts{}, nil
+		r.tentative(t)
+	case it.seqs != nil && it.bad == nil:
+		t.Counts, t.Seqs = n, it.seqs
+		r.tentative(t)
+	}
+	r.fates.Add(n)
+	if problem != nil {
+		r.fates.Problems = append(r.fates.Problems, *problem)
+	}
+	if r.told != nil {
+		r.told(it, problem)
+	}
+}
+
+// tentative records a result that the masters have yet to confirm.
+func (r *runner) tentative(t Tentative) {
+	if r.Dry || r.Retry != nil {
+		return
+	}
+	r.fates.Tentative = append(r.fates.Tentative, t)
+	if t.Line != 0 {
+		r.fates.Pending++
+	}
+	for _, seq := range t.Seqs {
+		r.Pending = min(cmp.Or(r.Pending, seq), seq)
+	}
+}
+
+// result returns how a row is counted, and what is wrong with it, if anything is.
+func (r *runner) result(it *item) (n Counts, p *Problem) {
+	row := it.row
 	if it.d != nil {
 		row = it.d.row
 	}
-	if it.first != nil {
-		it.bad, it.skip = it.first.bad, it.first.skip
-		if it.first.fate != nil {
-			it.fate = &n.Unchanged
-		}
-	}
-	problem := func(e *rowError, prefix string) {
+	problem := func(e *rowError, prefix string) *Problem {
 		columns := e.columns
 		if columns == nil {
 			columns = r.filling(e.of)
 		}
-		n.Problems = append(n.Problems, Problem{e.line, row.line, e.code, e.of, prefix + e.text, columns, row.cells})
+		return &Problem{e.line, row.line, e.code, e.of, prefix + e.text, columns, row.cells}
 	}
-	switch {
-	case it.skip != "":
-		n.Skipped++
-		n.Problems = append(n.Problems, Problem{Line: row.line, Of: it.skip})
-	case it.bad != nil:
-		n.Failed++
+	switch fateOf(it) {
+	case Skipped:
+		return Counts{Skipped: 1}, &Problem{Line: row.line, Of: it.skip}
+	case Failed:
 		bad := *it.bad.and(row.left)
 		if it.first != nil {
 			bad.line = row.line
 		}
-		problem(&bad, "")
+		return Counts{Failed: 1}, problem(&bad, "")
+	case Created:
+		if n.Created = 1; it.like {
+			n.Alike = 1
+		}
+	case Updated:
+		n.Updated = 1
 	default:
-		if it.like && it.fate == &n.Created {
-			n.Alike++
-		}
-		if *it.fate++; row.left != nil {
-			n.Partial++
-			problem(row.left, "left out: ")
-		}
+		n.Unchanged = 1
 	}
+	if row.left != nil {
+		n.Partial, p = 1, problem(row.left, "left out: ")
+	}
+	return n, p
 }
 
 // plan says what to do with a draft; nil if it has its fate.
 func (r *runner) plan(it *item) *step {
 	d, have := it.d, it.have
 	changes, err := d.changes(have)
-	began := r.begun[d.id]
+	began, editor := r.begun[d.id], r.Retry.overwritten(have, changes)
+	if it.seqs = have.pendingSeqs(); have != nil {
+		it.record = have.ID
+	}
 	switch {
 	case err != nil:
 		it.bad = r.m.rowError(d.row, -1, err)
 	case have != nil && len(changes) == 0:
-		it.fate = &r.fates.Unchanged
+		it.fate = Unchanged
 		if _, ok := r.begun[have.ID]; ok { // by this import, before it was interrupted
-			it.fate = &r.fates.Updated
+			it.fate = Updated
 			if began {
-				it.fate = &r.fates.Created
+				it.fate = Created
 			}
 		}
 	case have != nil && r.spec.Mode == Create && !began:
 		it.bad = &rowError{line: d.row.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
 	case have == nil && r.spec.Mode == Update:
 		it.bad = r.noSuch(d)
+	case editor != "":
+		it.bad = &rowError{line: d.row.line, code: crm.CodeConflict, text: editor + " changed the record while this row awaited the masters; import the row again to overwrite that change"}
 	case have != nil:
 		return &step{it: it, edit: Edit{r.m.entity.ID, have.ID, exported(changes)}, seen: have.seen}
 	default:

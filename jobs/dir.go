@@ -23,11 +23,12 @@ import (
 
 // The files of a job.
 const (
-	stateName  = "job.json"
-	fileName   = "file"
-	editsName  = "edits"
-	failedName = "failed.csv"
-	fixesName  = "fixes"
+	stateName   = "job.json"
+	fileName    = "file"
+	editsName   = "edits"
+	failedName  = "failed.csv"
+	pendingName = "pending"
+	fixesName   = "fixes"
 )
 
 // stateVersion is the version of job.json.
@@ -101,9 +102,9 @@ func (j *Jobs) shed(w *work) error {
 	var names []string
 	switch {
 	case w.State == Done && !w.DryRun:
-		names = []string{fileName, fixesName}
+		names = []string{fileName, fixesName, pendingName}
 	case w.State == Undone:
-		names = []string{fileName, fixesName, editsName}
+		names = []string{fileName, fixesName, pendingName, editsName}
 	}
 	for _, name := range names {
 		if err := os.Remove(j.path(w.ID, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -243,7 +244,7 @@ func (j *Jobs) Remove(id int) error {
 	if err != nil {
 		return err
 	}
-	if w.State.Active() {
+	if w.State.Unfinished() {
 		return misfit(w, "the job goes on; cancel it first")
 	}
 	return j.remove(w)
@@ -263,7 +264,7 @@ func (j *Jobs) clean() {
 	defer j.mu.Unlock()
 	old := j.cfg.Now().Add(-j.cfg.Keep)
 	for _, w := range append([]*work(nil), j.list...) {
-		if !w.State.Active() && w.Changed.Before(old) {
+		if !w.State.Unfinished() && w.Changed.Before(old) {
 			if err := j.remove(w); err != nil {
 				j.cfg.Logger.Warn("an old job could not be removed", "job", w.ID, "error", err)
 			}

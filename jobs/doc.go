@@ -2,7 +2,8 @@
 // waits in front of a screen. Today that is the import of a file, and taking one back.
 //
 // A job is a directory below the node's: job.json says how far it is, file is what was
-// uploaded, edits tells what each record had before, failed.csv has the rows that failed.
+// uploaded, edits tells what each record had before, failed.csv has the rows that failed,
+// and pending has the results that the masters have yet to confirm.
 // job.json is replaced whole and speaks only of what the other files hold durably, so a
 // job goes on after a crash at any moment, and does nothing twice. One job runs at a time.
 package jobs

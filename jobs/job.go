@@ -16,14 +16,18 @@ const (
 	Uploaded State = "uploaded" // its file is here, and it was not told what to do
 	Waiting  State = "waiting"  // for the jobs before it
 	Running  State = "running"  //
+	Pending  State = "pending"  // all rows are read, and some await the masters; it continues when the node is online
 	Stopped  State = "stopped"  // by a person, or because the node could not go on; Error says why
 	Done     State = "done"     //
 	Undoing  State = "undoing"  // what it did is taken back
 	Undone   State = "undone"   //
 )
 
-// Active reports whether a job in that state goes on by itself.
+// Active reports whether a job in that state runs or is queued.
 func (s State) Active() bool { return s == Waiting || s == Running || s == Undoing }
+
+// Unfinished reports whether a job in that state will edit records without being asked again.
+func (s State) Unfinished() bool { return s.Active() || s == Pending }
 
 // A Job is the import of one file.
 type Job struct {

@@ -68,6 +68,10 @@ type place struct {
 	Edits   int64   `json:"edits_bytes"`  // length of edits
 	Windows windows `json:"windows"`      // of the edits of this job
 	Back    int     `json:"back"`         // blocks of edits that an undo has taken back
+
+	Tentative int64   `json:"pending_bytes"` // length of pending
+	Retried   int64   `json:"retried"`       // the Offset of the second pass
+	Awaits    crm.Seq `json:"awaits"`        // the newest Mutation of the node when the job last stopped running
 }
 
 // A window holds the numbers that a node gave its edits while a job ran. Those in it
@@ -77,6 +81,7 @@ type window struct {
 	Actor string     `json:"actor"`
 	First crm.Seq    `json:"first"`
 	Last  crm.Seq    `json:"last"` // 0: it is open
+	Rev   crm.Rev    `json:"rev"`  // of the node when it was opened
 	Undo  bool       `json:"undo,omitempty"`
 }
 
@@ -244,13 +249,13 @@ func (j *Jobs) Resume(id int, actor string) (Job, error) {
 // Undo takes back what a job did.
 func (j *Jobs) Undo(id int, actor string) (Job, error) {
 	return j.turn(id, func(w *work) error {
-		if w.State != Stopped && w.State != Done || w.DryRun {
+		if w.State != Stopped && w.State != Pending && w.State != Done || w.DryRun {
 			return misfit(w, "only what was done and has ended can be taken back; this job is %s", w.State)
 		}
 		if w.Undo == nil {
 			w.Undo = &datafile.Undone{}
 		}
-		w.State, w.Error, w.Actor = Undoing, nil, actor
+		w.State, w.Error, w.Actor, w.Counts.Pending = Undoing, nil, actor, 0
 		return nil
 	})
 }
@@ -265,7 +270,7 @@ func (j *Jobs) Cancel(id int) (Job, error) {
 	switch {
 	case err != nil:
 		return Job{}, err
-	case !w.State.Active():
+	case !w.State.Unfinished():
 		return Job{}, misfit(w, "the job does not run; it is %s", w.State)
 	case w.cancel != nil:
 		w.cancel(errCancelled)
@@ -273,6 +278,7 @@ func (j *Jobs) Cancel(id int) (Job, error) {
 	}
 	w.State, w.Changed = Stopped, j.cfg.Now().UTC()
 	j.changed()
+	j.nudge() // another pending job may be the oldest now
 	return w.clone(), j.save(w)
 }
 

@@ -8,7 +8,7 @@ import (
 
 func newDurations() *prometheus.HistogramVec {
 	took := meter.Histograms("async_job_duration_seconds", "How long jobs had run when they came to rest, by their state then.", "result")
-	for _, s := range []State{Done, Stopped, Undone} {
+	for _, s := range []State{Done, Pending, Stopped, Undone} {
 		took.WithLabelValues(string(s))
 	}
 	return took
@@ -21,7 +21,7 @@ func (j *Jobs) Metrics() prometheus.Collector {
 		for _, job := range j.List() {
 			n[job.State]++
 		}
-		for _, s := range []State{Uploaded, Waiting, Running, Stopped, Done, Undoing, Undone} {
+		for _, s := range []State{Uploaded, Waiting, Running, Pending, Stopped, Done, Undoing, Undone} {
 			report(float64(n[s]), string(s))
 		}
 	}, "state"))

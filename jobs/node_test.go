@@ -97,7 +97,11 @@ func (o *office) Commit(_ context.Context, req crm.Request) (crm.Receipt, error)
 	if err == nil {
 		o.seq = m.Seq
 	}
-	return crm.Receipt{Node: 2, Seq: o.seq}, err
+	return crm.Receipt{Node: 2, Seq: o.seq, Outcome: &crm.Outcome{Kind: crm.Accepted}}, err
+}
+
+func (o *office) Await(context.Context, crm.Seq) (crm.Outcome, error) {
+	panic("an office decides before Commit returns")
 }
 
 func (o *office) Read(_ context.Context, _ crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {

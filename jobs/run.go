@@ -5,10 +5,10 @@ import (
 	"encoding/csv"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -33,12 +33,17 @@ func (j *Jobs) Run(ctx context.Context) error {
 			j.do(ctx, w)
 			continue
 		}
+		idle, stop := context.WithCancel(ctx)
+		var watching sync.WaitGroup
+		watching.Go(func() { j.watch(idle) })
 		select {
 		case <-j.wake:
 		case <-clean.C:
 			j.clean()
 		case <-ctx.Done():
 		}
+		stop()
+		watching.Wait()
 	}
 	return ctx.Err()
 }
@@ -114,6 +119,8 @@ func (j *Jobs) do(ctx context.Context, w *work) {
 			j.cfg.Logger.Warn("a job will go on from where it was saved last", "job", w.ID, "error", err)
 		}
 		return
+	case errors.Is(err, datafile.ErrOffline) && context.Cause(inner) != errCancelled:
+		w.State = Pending
 	default:
 		w.State = Stopped
 		if context.Cause(inner) != errCancelled {
@@ -122,7 +129,7 @@ func (j *Jobs) do(ctx context.Context, w *work) {
 	}
 	j.took.WithLabelValues(string(w.State)).Observe(w.Took().Seconds())
 	w.Changed = j.cfg.Now().UTC()
-	j.cfg.Logger.Info("a job has ended", "job", w.ID, "state", w.State, "file", w.File.Name, "rows", w.Counts.Rows(), "failed", w.Counts.Failed, "took", w.Took(), "error", err)
+	j.cfg.Logger.Info("a job has ended", "job", w.ID, "state", w.State, "file", w.File.Name, "rows", w.Counts.Rows(), "failed", w.Counts.Failed, "pending", w.Counts.Pending, "took", w.Took(), "error", err)
 	if err = j.save(w); err == nil {
 		err = j.shed(w)
 	}
@@ -143,7 +150,7 @@ func (j *Jobs) openWindow(ctx context.Context, w *work) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w.Windows = append(w.Windows, window{Node: at.Node, Actor: w.Actor, First: at.Seq + 1, Undo: w.State == Undoing})
+	w.Windows = append(w.Windows, window{Node: at.Node, Actor: w.Actor, First: at.Seq + 1, Rev: at.Rev, Undo: w.State == Undoing})
 	return j.save(w)
 }
 
@@ -158,7 +165,7 @@ func (j *Jobs) closeWindow(ctx context.Context, w *work) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	last := &w.Windows[len(w.Windows)-1]
-	last.Last = max(at.Seq, last.First)
+	last.Last, w.Awaits = max(at.Seq, last.First), at.Seq
 	return nil
 }
 
@@ -166,8 +173,12 @@ func (j *Jobs) closeWindow(ctx context.Context, w *work) error {
 // a crash loses of it is found in the file of edits.
 const saveEvery = time.Second
 
-// doImport imports the file from where the job stands.
+// doImport imports the file from where the job stands, and then retries the rows that the masters
+// did not confirm.
 func (j *Jobs) doImport(ctx context.Context, w *work) error {
+	if w.Tentative > 0 && j.awaitsKeys(w) {
+		return datafile.ErrOffline
+	}
 	if w.plan == nil {
 		plan, err := j.Survey(ctx, w.ID, w.Spec)
 		if err != nil {
@@ -195,15 +206,20 @@ func (j *Jobs) doImport(ctx context.Context, w *work) error {
 		return ofDisk("import", err)
 	}
 	defer out.f.Close()
-	saved := time.Now()
+	saved, begun := time.Now(), w.Edits
+	progress := &w.Offset
 	run.Done = func(offset int64, fates datafile.Fates) error {
+		tentative, err := j.addTentative(w, fates.Tentative)
+		if err != nil {
+			return ofDisk("import", err)
+		}
 		rejects, err := out.add(fates.Problems)
 		if err != nil {
 			return ofDisk("import", err)
 		}
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		w.Offset, w.Rejects = offset, rejects
+		*progress, w.Rejects, w.Tentative = offset, rejects, tentative
 		if edits != nil {
 			w.Edits = edits.size
 		}
@@ -215,7 +231,17 @@ func (j *Jobs) doImport(ctx context.Context, w *work) error {
 		saved = time.Now()
 		return j.save(w)
 	}
-	return w.plan.Run(ctx, run) // do saves what it came to
+	if w.Tentative > 0 {
+		run.Pending = w.Windows[0].First
+	}
+	if err := w.plan.Run(ctx, run); err != nil || w.Tentative == 0 {
+		return err // do saves what it came to
+	}
+	if w.Edits != begun { // they were the first pass's
+		run.Begun = nil
+	}
+	run.From, progress = w.Retried, &w.Retried
+	return j.confirm(ctx, w, run, edits)
 }
 
 // Rejects are the rows that failed, as a CSV file that can be corrected and imported.
@@ -230,15 +256,9 @@ type rejects struct {
 
 // openRejects opens the file as it was when it had that size.
 func (j *Jobs) openRejects(path string, p *datafile.Plan, size int64) (*rejects, error) {
-	f, err := j.open(path, os.O_RDWR|os.O_CREATE)
+	f, err := j.openAt(path, size)
 	if err != nil {
 		return nil, err
-	}
-	if err := f.Truncate(size); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	if _, err := f.Seek(size, io.SeekStart); err != nil {
-		return nil, errors.Join(err, f.Close())
 	}
 	r := &rejects{f: f, w: csv.NewWriter(f), begun: size > 0, size: size}
 	r.header, r.columns = p.Repeated()

@@ -48,6 +48,21 @@ func (j *Jobs) open(path string, flag int) (*vault, error) {
 	return v, nil
 }
 
+// openAt opens a file of a job for writing, as it was when it had that size.
+func (j *Jobs) openAt(path string, size int64) (*vault, error) {
+	f, err := j.open(path, os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Truncate(size); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	if _, err := f.Seek(size, io.SeekStart); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
 func (v *vault) unlock(keys Keys) error {
 	var head [vaultHead]byte
 	n, err := v.File.ReadAt(head[:], 0)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/jobs"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -156,7 +155,7 @@ func (o *orders) drain(ctx context.Context) error {
 
 func (o *orders) jobsEnded() error {
 	for _, j := range o.node.jobs.List() {
-		if j.State == jobs.Waiting || j.State == jobs.Running || j.State == jobs.Undoing {
+		if j.State.Unfinished() {
 			return fmt.Errorf("job %d has not ended; `tradepost job cancel %d` at the node stops it", j.ID, j.ID)
 		}
 	}
