@@ -68,6 +68,7 @@ type desk struct {
 	commits int
 	failAt  int // the commit, counted from 1, that is refused as by a node that went away; 0: none
 	unready error
+	offline bool // outcomes are not known; set before any command runs
 	links   []httpapi.WanLink
 }
 
@@ -207,6 +208,9 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 		return crm.Receipt{}, &crm.Error{Code: crm.CodeUnavailable, Message: "this node is stopping"}
 	}
 	o, err := d.decide(deskNode, req)
+	if d.offline {
+		return crm.Receipt{Node: deskNode, Seq: d.seq}, err
+	}
 	return crm.Receipt{Node: deskNode, Seq: d.seq, Outcome: &o}, err
 }
 
@@ -267,12 +271,16 @@ func (d *desk) decide(node crm.NodeID, req crm.Request) (crm.Outcome, error) {
 	return dec.Outcome, err
 }
 
-func (d *desk) Await(context.Context, crm.Seq) (crm.Outcome, error) {
-	panic("a desk decides before Commit returns")
+func (d *desk) Await(ctx context.Context, _ crm.Seq) (crm.Outcome, error) {
+	if !d.offline {
+		panic("a desk decides before Commit returns")
+	}
+	<-ctx.Done()
+	return crm.Outcome{}, &crm.Error{Code: crm.CodeTimeout, Err: ctx.Err()}
 }
 
 func (d *desk) Read(_ context.Context, _ crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	f := crm.Freshness{Mark: crm.Mark{Timeline: deskLineage.Timeline, Node: deskNode, Seq: d.newest()}, AsOf: d.clock(), Connected: true}
+	f := crm.Freshness{Mark: crm.Mark{Timeline: deskLineage.Timeline, Node: deskNode, Seq: d.newest()}, AsOf: d.clock(), Connected: !d.offline}
 	err := d.base.View(func(tx *store.Tx) error {
 		rd, err := store.NewReader(tx, nil)
 		if err != nil {

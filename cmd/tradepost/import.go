@@ -57,7 +57,11 @@ what those link to: so one flat file becomes accounts, orders and lines.
 Rows are told apart by --key, external_id where a column fills it, so that a file
 imported again makes no second record and changes nothing. Rows that fail, or lack
 a value that cannot be used, are written to FILE.failed.csv, with the reason, to be
-corrected and imported alone.
+corrected and imported alone, and the exit code is 1.
+
+At a connected branch the command waits for the masters to decide every row. At an
+offline branch it says how many rows await them; ` + "`tradepost job show`" + ` has their
+outcome once the branch is online again.
 
 The file is uploaded to the node, which imports it as a job. Ctrl-C stops the job,
 and --resume continues it; --detach leaves it to the node. ` + "`tradepost job undo`" + `

@@ -107,6 +107,30 @@ func TestImportBisects(t *testing.T) {
 	}
 }
 
+func TestImportOffline(t *testing.T) {
+	d := newDesk(t)
+	d.offline = true
+	if out := ok(t, d, "import", "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n")); !strings.Contains(out, "await the masters: 2; `tradepost job show 1`") {
+		t.Errorf("the import:\n%s", out)
+	}
+	got := counted(t, d, exitFailed, "account", csvIn(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
+	if want := (datafile.Counts{Created: 1, Failed: 1, Pending: 1}); got.Counts != want {
+		t.Errorf("%+v, want %+v", got.Counts, want)
+	}
+	if out := ok(t, d, "job", "show", "2"); !strings.Contains(out, "1 created, 0 updated, 0 unchanged, 1 failed") || !strings.Contains(out, "await the masters: 1") {
+		t.Errorf("the job:\n%s", out)
+	}
+	if out := ok(t, d, "job", "failed", "2"); !strings.Contains(out, "D,Dock,many,3,") {
+		t.Errorf("the failed rows:\n%s", out)
+	}
+	if out := ok(t, d, "job", "undo", "1", "--yes"); !strings.Contains(out, "2 deleted") || strings.Contains(out, "await") {
+		t.Errorf("the undo:\n%s", out)
+	}
+	if out := ok(t, d, "job", "cancel", "2"); !strings.Contains(out, "stopped") {
+		t.Errorf("the canceled job:\n%s", out)
+	}
+}
+
 func TestImportModes(t *testing.T) {
 	d := newDesk(t)
 	first := csvIn(t, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,\n")

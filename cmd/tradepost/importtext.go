@@ -82,6 +82,7 @@ func (t importText) write(w io.Writer) {
 	g.right = []int{0, 1, 2, 3, 4}
 	g.add(t.Created, t.Updated, t.Unchanged, t.Failed, t.Skipped)
 	g.render(w)
+	writePending(w, t.Job, t.Pending)
 	if t.Alike > 0 {
 		fmt.Fprintf(w, "\n%d of the new records may have been there under another key: see `tradepost duplicate list`\n", t.Alike)
 	}
@@ -89,15 +90,27 @@ func (t importText) write(w io.Writer) {
 		fmt.Fprintf(w, "\nbesides these, records that the rows link to: %d\n", t.Linked)
 	}
 	writeReasons(w, t.Reasons)
-	if len(t.Failures) > 0 {
-		fmt.Fprintln(w)
-		g := columns("line", "code", "error")
-		g.whole = true
-		for _, f := range t.Failures {
-			g.add(f.Line, f.Code, f.Error)
-		}
-		g.render(w)
+	writeFailures(w, t.Failures)
+}
+
+// writePending says how many rows the masters have yet to confirm.
+func writePending(w io.Writer, job, rows int) {
+	if rows > 0 {
+		fmt.Fprintf(w, "\nrows that are saved at this node and await the masters: %d; `tradepost job show %d` shows their outcome later\n", rows, job)
 	}
+}
+
+func writeFailures(w io.Writer, failures []jobs.Problem) {
+	if len(failures) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	g := columns("line", "code", "error")
+	g.whole = true
+	for _, f := range failures {
+		g.add(f.Line, f.Code, f.Error)
+	}
+	g.render(w)
 }
 
 // writeReasons counts why rows failed or were left out.

@@ -42,7 +42,15 @@ An import is a job of the node to which the file was uploaded. The node keeps it
 		}
 		return api.RemoveJob(cmd.Context(), id)
 	}
-	grouped(cmd, list, remove,
+	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the rows that failed as CSV, to correct and import", Args: want("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
+	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
+		api, id, err := c.jobOf(args[0])
+		if err != nil {
+			return err
+		}
+		return api.FailedRows(cmd.Context(), id, c.stdout)
+	}
+	grouped(cmd, list, remove, failedRows,
 		c.turnCommand("show", "Show a job, and why rows failed", "", false),
 		c.turnCommand("cancel", "Stop a job; what it did stays", "", true),
 		c.turnCommand("resume", "Continue a job that was stopped", "", true),
@@ -102,10 +110,10 @@ type jobsText struct {
 }
 
 func (t jobsText) write(w io.Writer) {
-	g := columns("job", "state", "entity", "file", "rows", "failed", "by", "changed")
-	g.right = []int{0, 4, 5}
+	g := columns("job", "state", "entity", "file", "rows", "failed", "pending", "by", "changed")
+	g.right = []int{0, 4, 5, 6}
 	for _, j := range t.Jobs {
-		g.add(j.ID, j.State, j.Spec.Entity, j.File.Name, j.Counts.Rows(), j.Counts.Failed, j.Actor, j.Changed.Format(time.DateTime))
+		g.add(j.ID, j.State, j.Spec.Entity, j.File.Name, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.Changed.Format(time.DateTime))
 	}
 	g.render(w)
 }
@@ -125,7 +133,10 @@ func (t jobText) write(w io.Writer) {
 	if t.Error != nil {
 		fmt.Fprintf(w, "\nstopped: %s [%s]\n", t.Error.Message, t.Error.Code)
 	}
+	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", t.Counts.Created, t.Counts.Updated, t.Counts.Unchanged, t.Counts.Failed, t.Counts.Skipped)
+	writePending(w, t.ID, t.Counts.Pending)
 	writeReasons(w, t.Reasons)
+	writeFailures(w, t.First)
 	if t.Undo == nil {
 		return
 	}
