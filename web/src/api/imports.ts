@@ -3,7 +3,7 @@ import { ask, get, Problem } from "./client";
 import { queries } from "./hooks";
 import { prove } from "./session";
 
-export type JobState = "uploaded" | "waiting" | "running" | "stopped" | "done" | "undoing" | "undone";
+export type JobState = "uploaded" | "waiting" | "running" | "pending" | "stopped" | "done" | "undoing" | "undone";
 
 // A Spec says what becomes of the rows of a file; its members are the flags of `tradepost import`.
 export interface Spec {
@@ -55,6 +55,7 @@ export interface Counts {
   partial?: number;
   created_links?: number;
   alike?: number;
+  pending: number;
 }
 
 export interface Job {
@@ -76,13 +77,17 @@ export interface Job {
 
 export const isActive = (job: Job) => ["waiting", "running", "undoing"].includes(job.state);
 
+// pollInterval is how often, in milliseconds, to fetch jobs again. A pending job may wait for days.
+const pollInterval = (jobs: Job[], active: number) =>
+  jobs.some(isActive) ? active : jobs.some((job) => job.state === "pending") && 5_000;
+
 export const rowsOf = (n: Counts) => n.created + n.updated + n.unchanged + n.failed + n.skipped;
 
 export const useJobs = () =>
   useQuery({
     queryKey: ["jobs"],
     queryFn: async ({ signal }) => (await get<{ items: Job[] }>("jobs", {}, signal)).items,
-    refetchInterval: (query) => (query.state.data?.some(isActive) ? 1_000 : false),
+    refetchInterval: (query) => pollInterval(query.state.data ?? [], 1_000),
     staleTime: 0,
   });
 
@@ -91,7 +96,7 @@ export const useJob = (id: string) =>
   useQuery({
     queryKey: ["jobs", Number(id)],
     queryFn: ({ signal }) => get<Job>(`jobs/${id}`, {}, signal),
-    refetchInterval: (query) => (query.state.data && isActive(query.state.data) ? 500 : false),
+    refetchInterval: (query) => pollInterval(query.state.data ? [query.state.data] : [], 500),
     staleTime: 0,
   });
 

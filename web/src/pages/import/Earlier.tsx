@@ -80,6 +80,8 @@ function standing(job: Job): [string, string] {
       return [i18n.t("waits"), "blue"];
     case "running":
       return [i18n.t("goes on"), "blue"];
+    case "pending":
+      return [i18n.t("waiting for head office"), "blue"];
     case "undoing":
       return [i18n.t("is undone"), "blue"];
     case "undone":

@@ -39,6 +39,14 @@ export function Result({ job, entity, setup }: Props) {
           {plain(job.error?.message ?? i18n.t("What it has done until then stays."))}
         </Alert>
       )}
+      {job.counts.pending > 0 && (
+        <Alert color="blue">
+          {i18n.t(
+            "{pending, plural, one {# row is} other {# rows are}} saved here but not confirmed by head office. The counts may still change.",
+            { pending: job.counts.pending },
+          )}
+        </Alert>
+      )}
       {job.state === "undone" ? <Undone job={job} /> : <Tally counts={job.counts} />}
       {error && <Alert color="red">{plain(error.message)}</Alert>}
       <Group>
@@ -57,9 +65,11 @@ export function Result({ job, entity, setup }: Props) {
             {i18n.t("Undo the import")}
           </Button>
         )}
-        <Button variant="subtle" color="gray" loading={remove.isPending} onClick={() => remove.mutate()}>
-          {i18n.t("Remove from the list")}
-        </Button>
+        {job.state !== "pending" && (
+          <Button variant="subtle" color="gray" loading={remove.isPending} onClick={() => remove.mutate()}>
+            {i18n.t("Remove from the list")}
+          </Button>
+        )}
       </Group>
       {job.failed_rows && job.state !== "undone" && (
         <section>
