@@ -164,6 +164,9 @@ func (g *Gate) signOut(ctx context.Context, c *change) error {
 		if r == nil || err != nil {
 			return err
 		}
+		if last := r.Value(f.ID); !last.IsNull() && c.now.Before(last.Time()) {
+			c.now = last.Time().Add(time.Millisecond) // this node's clock is behind, and the value must not move backwards
+		}
 		c.Ops = append(c.Ops, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: c.user, Seen: rd.Token(r), Cells: []crm.Input{{Field: f.ID, Value: crm.InstantMillis(c.now.UnixMilli())}}})
 		return nil
 	})
