@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	pilot "github.com/hashicorp/raft-autopilot"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -26,21 +27,21 @@ type Contact struct {
 
 // Assess returns the State of the servers of r, which leads. It sends nothing. Contacts has the leader too; a server
 // that it lacks is left out. See [State.After] for how long they have been stable.
-func Assess(ctx context.Context, r pilot.Raft, p Policy, contacts map[raft.ServerID]Contact) (State, error) {
+func Assess(ctx context.Context, r pilot.Raft, p api.AutopilotPolicy, contacts map[raft.ServerID]Contact) (api.AutopilotState, error) {
 	in := evidence{p, contacts}
 	judged, err := pilot.New(r, in).ComputeState(ctx)
 	if err != nil {
-		return State{}, fmt.Errorf("assess the masters: %w", err)
+		return api.AutopilotState{}, fmt.Errorf("assess the masters: %w", err)
 	}
 	leader := contacts[judged.Leader]
-	s := State{Healthy: judged.Healthy, FailureTolerance: judged.FailureTolerance, Leader: leader.Node, ContactLimit: Duration(in.limit()), Policy: p}
+	s := api.AutopilotState{Healthy: judged.Healthy, FailureTolerance: judged.FailureTolerance, Leader: leader.Node, ContactLimit: api.Duration(in.limit()), Policy: p}
 	for id, c := range contacts {
 		j, ok := judged.Servers[id]
 		if !ok {
 			continue
 		}
-		x := Server{Node: c.Node, Site: c.Site, Voter: j.HasVotingRights(), Healthy: j.Health.Healthy, Answers: c.Answers,
-			LastContact: Duration(c.Silence), RoundTrip: Duration(c.RoundTrip), Trailing: leader.Index - min(leader.Index, c.Index)}
+		x := api.AutopilotServer{Node: c.Node, Site: c.Site, Voter: j.HasVotingRights(), Healthy: j.Health.Healthy, Answers: c.Answers,
+			LastContact: api.Duration(c.Silence), RoundTrip: api.Duration(c.RoundTrip), Trailing: leader.Index - min(leader.Index, c.Index)}
 		switch {
 		case x.Healthy:
 		case !c.Answers:
@@ -52,13 +53,13 @@ func Assess(ctx context.Context, r pilot.Raft, p Policy, contacts map[raft.Serve
 		}
 		s.Servers = append(s.Servers, x)
 	}
-	slices.SortFunc(s.Servers, func(a, b Server) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(s.Servers, func(a, b api.AutopilotServer) int { return cmp.Compare(a.Node, b.Node) })
 	return s, nil
 }
 
 // evidence is what the library asks of an application.
 type evidence struct {
-	policy   Policy
+	policy   api.AutopilotPolicy
 	contacts map[raft.ServerID]Contact
 }
 

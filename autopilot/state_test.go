@@ -4,15 +4,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // masters has a server for each letter: V a healthy voter, i an ill one, d a dead one, b one that is back and
 // has confirmed nothing yet, R a healthy relay, r a dead one.
-func masters(letters string) State {
-	s := State{Policy: DefaultPolicy()}
+func masters(letters string) api.AutopilotState {
+	s := api.AutopilotState{Policy: DefaultPolicy()}
 	for i, c := range letters {
-		x := Server{Node: crm.NodeID(i + 1), Voter: c != 'R' && c != 'r', Healthy: c < 'a', Answers: c < 'a' || c == 'b'}
+		x := api.AutopilotServer{Node: crm.NodeID(i + 1), Voter: c != 'R' && c != 'r', Healthy: c < 'a', Answers: c < 'a' || c == 'b'}
 		if c == 'b' || c == 'd' || c == 'r' {
 			x.LastContact = s.Policy.DeadAfter
 		}
@@ -39,10 +40,10 @@ func TestState_OfTheFirstMaster(t *testing.T) {
 }
 
 func TestState_AFlapBeginsStabilizationAnew(t *testing.T) {
-	var s State
+	var s api.AutopilotState
 	for i, letters := range []string{"R", "R", "r", "R", "R", "R"} {
 		s = masters(letters).After(s, time.Second)
-		s.Policy.Stabilization = Duration(2 * time.Second)
+		s.Policy.Stabilization = api.Duration(2 * time.Second)
 		if s.MayVote(1) != (i == 5) {
 			t.Errorf("second %d: %+v", i, s.Servers)
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -62,7 +63,7 @@ type source struct {
 func newSource(t *testing.T, at Settings, cluster string, node crm.NodeID) *source {
 	t.Helper()
 	s := &source{key: newKey(t), data: []byte("Acme owes us money")}
-	at.Recipients, at.Every, at.Keep = []string{s.key.Recipient().String()}, time.Hour, Retention{Last: 2}
+	at.Recipients, at.Every, at.Keep = []string{s.key.Recipient().String()}, time.Hour, backupset.Retention{Last: 2}
 	now := func() time.Time { return time.Now().Add(s.ahead) }
 	var err error
 	s.Scheduler, err = NewScheduler(Config{
@@ -72,7 +73,7 @@ func newSource(t *testing.T, at Settings, cluster string, node crm.NodeID) *sour
 		Take: func(_ context.Context, dir string) (Snapshot, error) {
 			s.rev++
 			announce := func(context.Context) error { s.announced = s.rev; return s.refusal }
-			return Snapshot{Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, Taken: now()}, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
+			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, Taken: now()}, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
 		},
 	})
 	must(t, err)
@@ -80,7 +81,7 @@ func newSource(t *testing.T, at Settings, cluster string, node crm.NodeID) *sour
 }
 
 // after moves the clock and makes a backup.
-func (s *source) after(t *testing.T, d time.Duration) Result {
+func (s *source) after(t *testing.T, d time.Duration) backupset.Result {
 	t.Helper()
 	s.ahead += d
 	made, err := s.Backup(t.Context())
@@ -93,14 +94,14 @@ func (s *source) put(t *testing.T, object, text string) {
 	must(t, s.target.objects.put(t.Context(), object, strings.NewReader(text), int64(len(text))))
 }
 
-func (s *source) find(t *testing.T, name string) (Manifest, error) {
+func (s *source) find(t *testing.T, name string) (backupset.Manifest, error) {
 	t.Helper()
 	inv, err := s.target.Inventory(t.Context())
 	must(t, err)
 	return inv.Find(name)
 }
 
-func (s *source) comesBack(t *testing.T, m Manifest) {
+func (s *source) comesBack(t *testing.T, m backupset.Manifest) {
 	t.Helper()
 	dir := t.TempDir()
 	must(t, s.target.Fetch(t.Context(), m, []byte(s.key.String()), dir))
@@ -165,7 +166,7 @@ func TestDirectory_AShareThatHangs(t *testing.T) {
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (&Target{objects: directory(dir)}).getJSON(ctx, "stuck", new(Manifest)); !errors.Is(err, context.Canceled) {
+	if _, err := (&Target{objects: directory(dir)}).getJSON(ctx, "stuck", new(backupset.Manifest)); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 	back, err := os.OpenFile(pipe, os.O_WRONLY, 0)
@@ -262,16 +263,16 @@ func TestRun_MastersShareATarget(t *testing.T) {
 }
 
 func TestRetention(t *testing.T) {
-	var list []Manifest
-	keep := Retention{Last: 2, Daily: 3, Weekly: 3, Monthly: 3}
+	var list []backupset.Manifest
+	keep := backupset.Retention{Last: 2, Daily: 3, Weekly: 3, Monthly: 3}
 	for at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC); at.Month() < time.May; at = at.Add(12 * time.Hour) {
-		list = slices.Insert(list, 0, Manifest{Name: at.Format("Mon 01-02 15h"), Position: Position{Taken: at}})
-		for _, gone := range keep.expired(list) {
-			list = slices.DeleteFunc(list, func(m Manifest) bool { return m.Name == gone.Name })
+		list = slices.Insert(list, 0, backupset.Manifest{Name: at.Format("Mon 01-02 15h"), Position: backupset.Position{Taken: at}})
+		for _, gone := range expired(keep, list) {
+			list = slices.DeleteFunc(list, func(m backupset.Manifest) bool { return m.Name == gone.Name })
 		}
 	}
 	want := []string{"Thu 04-30 12h", "Thu 04-30 00h", "Wed 04-29 12h", "Tue 04-28 12h", "Sun 04-26 12h", "Sun 04-19 12h", "Tue 03-31 12h", "Sat 02-28 12h"}
-	if !slices.EqualFunc(list, want, func(m Manifest, name string) bool { return m.Name == name }) {
+	if !slices.EqualFunc(list, want, func(m backupset.Manifest, name string) bool { return m.Name == name }) {
 		t.Errorf("kept %v, want %v", list, want)
 	}
 }

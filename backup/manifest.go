@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -18,28 +19,6 @@ const (
 	drillExt    = ".drill.json"
 )
 
-// A Position says whose data a snapshot holds, and up to where.
-type Position struct {
-	Cluster   string    `json:"cluster"`
-	Timeline  uint64    `json:"timeline,string"`
-	Rev       crm.Rev   `json:"rev"`
-	RaftIndex uint64    `json:"raft_index"`
-	Taken     time.Time `json:"taken"`
-	State     string    `json:"state"` // what masters compare: SHA-256 over the digests of all territories, in hex
-}
-
-// A Manifest describes a backup to those who have no key. It is written last: a backup exists when
-// its manifest does.
-type Manifest struct {
-	Format int    `json:"format"`
-	Name   string `json:"name"`
-	Position
-	Node       crm.NodeID `json:"node"` // the master that made it, and whose identity it holds
-	Recipients []string   `json:"recipients"`
-	Size       int64      `json:"size"`   // of the encrypted archive, in bytes
-	SHA256     string     `json:"sha256"` // of the encrypted archive, in hex
-}
-
 const nameTime = "20060102T150405.000Z"
 
 // nameOf returns a name that sorts by time within a cluster, and that no other master gives.
@@ -47,35 +26,29 @@ func nameOf(cluster string, at time.Time, node crm.NodeID) string {
 	return fmt.Sprintf("%s_%s_n%d", cluster, at.UTC().Format(nameTime), node)
 }
 
-// A Drill is the record of the last drill that a backup of a cluster has passed.
-type Drill struct {
-	Backup string    `json:"backup"`
-	At     time.Time `json:"at"`
-}
-
 // An Inventory is what a target holds.
 type Inventory struct {
-	Backups    []Manifest       // newest first
-	Unreadable []string         // names of backups whose manifest is damaged or of a newer format, or whose archive is gone
-	Drills     map[string]Drill // by cluster
-	orphans    []string         // objects of uploads that have no manifest, or none yet
+	Backups    []backupset.Manifest       // newest first
+	Unreadable []string                   // names of backups whose manifest is damaged or of a newer format, or whose archive is gone
+	Drills     map[string]backupset.Drill // by cluster
+	orphans    []string                   // objects of uploads that have no manifest, or none yet
 }
 
 // Find returns the backup of that name. For "" it returns the latest, unless that takes a guess: the
 // error is of code invalid if the target holds several clusters or rival timelines, and corrupt if a
 // newer backup cannot be read. Otherwise it is of code not_found.
-func (inv Inventory) Find(name string) (Manifest, error) {
-	refuse := func(code crm.Code, item, why string) (Manifest, error) {
-		return Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: why + "; `tradepost backup list` shows which can be named"}
+func (inv Inventory) Find(name string) (backupset.Manifest, error) {
+	refuse := func(code crm.Code, item, why string) (backupset.Manifest, error) {
+		return backupset.Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: why + "; `tradepost backup list` shows which can be named"}
 	}
-	if i := slices.IndexFunc(inv.Backups, func(m Manifest) bool { return m.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(inv.Backups, func(m backupset.Manifest) bool { return m.Name == name }); i >= 0 {
 		return inv.Backups[i], nil
 	}
 	if name != "" || len(inv.Backups) == 0 {
 		return refuse(crm.CodeNotFound, name, "the target holds no such backup")
 	}
 	best := latest(inv.Backups)
-	if slices.ContainsFunc(inv.Backups, func(m Manifest) bool { return m.Cluster != best.Cluster }) {
+	if slices.ContainsFunc(inv.Backups, func(m backupset.Manifest) bool { return m.Cluster != best.Cluster }) {
 		return refuse(crm.CodeInvalid, "", "the target holds backups of several clusters")
 	}
 	if len(withoutRivals(inv.Backups, best.Timeline)) < len(inv.Backups) {
@@ -89,7 +62,7 @@ func (inv Inventory) Find(name string) (Manifest, error) {
 
 // latest returns the backup that holds most, of a list that is newest first and not empty. Within a
 // timeline the Rev tells that better than the clocks of several masters.
-func latest(list []Manifest) Manifest {
+func latest(list []backupset.Manifest) backupset.Manifest {
 	best := list[0]
 	for _, m := range list {
 		if m.Timeline == best.Timeline && m.Rev > best.Rev {
@@ -102,7 +75,7 @@ func latest(list []Manifest) Manifest {
 // withoutRivals returns a list, newest first, without the backups that other timelines have made since
 // the oldest of this one. Those are not its past: masters that a restore has left behind went on, or a
 // copy was restored beside the cluster.
-func withoutRivals(list []Manifest, timeline uint64) (out []Manifest) {
+func withoutRivals(list []backupset.Manifest, timeline uint64) (out []backupset.Manifest) {
 	begun := false
 	for _, m := range slices.Backward(list) {
 		own := m.Timeline == timeline
@@ -119,7 +92,7 @@ const clockSkew = 5 * time.Minute
 
 // of returns a cluster's backups, but for those of rival timelines and those from the future: they
 // must neither put off the next one nor take the place of good ones.
-func (inv Inventory) of(cluster string, timeline uint64, now time.Time) []Manifest {
-	list := slices.DeleteFunc(slices.Clone(inv.Backups), func(m Manifest) bool { return m.Cluster != cluster || m.Taken.After(now.Add(clockSkew)) })
+func (inv Inventory) of(cluster string, timeline uint64, now time.Time) []backupset.Manifest {
+	list := slices.DeleteFunc(slices.Clone(inv.Backups), func(m backupset.Manifest) bool { return m.Cluster != cluster || m.Taken.After(now.Add(clockSkew)) })
 	return withoutRivals(list, timeline)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/meter"
 )
 
@@ -33,10 +34,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 func (m *Metrics) begin(target string, every time.Duration) {
 	m.interval.WithLabelValues(target).Set(every.Seconds())
 	meter.Known(m.failures, target)
-	m.observe(Schedule{Target: target})
+	m.observe(backupset.Schedule{Target: target})
 }
 
-func (m *Metrics) observe(s Schedule) {
+func (m *Metrics) observe(s backupset.Schedule) {
 	m.last.WithLabelValues(s.Target).Set(float64(max(0, s.Last.Taken.Unix())))
 	m.index.WithLabelValues(s.Target).Set(float64(s.Last.Rev))
 	m.window.WithLabelValues(s.Target).Set(s.Last.Taken.Sub(s.Oldest).Seconds())

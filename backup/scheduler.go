@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -23,7 +24,7 @@ const (
 
 // A Snapshot is what a master has written for a backup.
 type Snapshot struct {
-	Position
+	backupset.Position
 	Announce func(context.Context) error // tells the cluster that it is safe
 }
 
@@ -49,35 +50,7 @@ type Scheduler struct {
 	running chan struct{} // capacity 1: full while a backup is made
 
 	mu      sync.Mutex // protects failure
-	failure *Failure
-}
-
-// A Schedule says how backups are made, and how that goes.
-type Schedule struct {
-	Target       string    `json:"target"`
-	EverySeconds float64   `json:"every_seconds"`
-	Keep         Retention `json:"keep"`
-	Recipients   []string  `json:"recipients"`
-	Backups      int       `json:"backups"` // of this cluster in the target
-	Oldest       time.Time `json:"oldest,omitzero"`
-	Last         Manifest  `json:"last,omitzero"`
-	Next         time.Time `json:"next"` // when this master makes one, unless another has by then
-	Drill        Drill     `json:"drill,omitzero"`
-	Failure      *Failure  `json:"failure,omitempty"` // of this master's last attempt, unless a backup was taken since
-}
-
-// A Failure is an attempt that went wrong.
-type Failure struct {
-	At    time.Time `json:"at"`
-	Error string    `json:"error"`
-}
-
-// A Result is a backup that is safe in its target.
-type Result struct {
-	Manifest
-	Target  string   `json:"target"`
-	Removed []string `json:"removed,omitempty"` // backups that had expired
-	Warning string   `json:"warning,omitempty"` // why it was not announced, or expired ones stay
+	failure *backupset.Failure
 }
 
 // NewScheduler does not touch the target: a master starts without it. Errors are those of [Open].
@@ -132,15 +105,15 @@ func due(last time.Time, every time.Duration, node crm.NodeID) time.Time {
 }
 
 // Schedule looks at the target, and brings the metrics up to date.
-func (s *Scheduler) Schedule(ctx context.Context) (Schedule, error) {
+func (s *Scheduler) Schedule(ctx context.Context) (backupset.Schedule, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	inv, err := s.target.Inventory(ctx)
 	if err != nil {
-		return Schedule{}, err
+		return backupset.Schedule{}, err
 	}
 	set, now, timeline := s.cfg.Settings, s.cfg.Now(), s.cfg.Timeline()
-	out := Schedule{Target: s.target.name, EverySeconds: set.Every.Seconds(), Keep: set.Keep, Recipients: set.Recipients, Next: now, Drill: inv.Drills[s.cfg.Cluster]}
+	out := backupset.Schedule{Target: s.target.name, EverySeconds: set.Every.Seconds(), Keep: set.Keep, Recipients: set.Recipients, Next: now, Drill: inv.Drills[s.cfg.Cluster]}
 	if own := inv.of(s.cfg.Cluster, timeline, now); len(own) > 0 {
 		out.Backups, out.Last, out.Oldest = len(own), own[0], own[len(own)-1].Taken
 		if out.Last.Timeline == timeline { // after a restore one is due at once
@@ -158,22 +131,22 @@ func (s *Scheduler) Schedule(ctx context.Context) (Schedule, error) {
 
 // Backup makes a backup now, or after the one that is being made. Only when that is safe in the
 // target is it announced, and are expired ones removed. Errors are those of Config.Take and [Target].
-func (s *Scheduler) Backup(ctx context.Context) (Result, error) {
+func (s *Scheduler) Backup(ctx context.Context) (backupset.Result, error) {
 	select {
 	case s.running <- struct{}{}:
 		defer func() { <-s.running }()
 	case <-ctx.Done():
-		return Result{}, ctx.Err()
+		return backupset.Result{}, ctx.Err()
 	}
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	snap, m, err := s.save(ctx)
 	if err != nil {
 		s.report(ctx, err)
-		return Result{}, err
+		return backupset.Result{}, err
 	}
 	s.cfg.Logger.Info("a backup is in its target", "target", s.target.name, "backup", m.Name, "rev", m.Rev, "bytes", m.Size)
-	out := Result{Manifest: m, Target: s.target.name}
+	out := backupset.Result{Manifest: m, Target: s.target.name}
 	if err = snap.Announce(ctx); err == nil { // a master that the cluster has left behind removes nothing
 		out.Removed, err = s.target.prune(ctx, s.cfg.Cluster, m.Timeline, s.cfg.Settings.Keep, s.cfg.Now())
 	}
@@ -186,7 +159,7 @@ func (s *Scheduler) Backup(ctx context.Context) (Result, error) {
 	return out, nil
 }
 
-func (s *Scheduler) save(ctx context.Context) (snap Snapshot, m Manifest, err error) {
+func (s *Scheduler) save(ctx context.Context) (snap Snapshot, m backupset.Manifest, err error) {
 	to, err := s.cfg.Settings.recipients()
 	if err != nil {
 		return snap, m, err
@@ -199,7 +172,7 @@ func (s *Scheduler) save(ctx context.Context) (snap Snapshot, m Manifest, err er
 	if snap, err = s.cfg.Take(ctx, dir); err != nil {
 		return snap, m, err
 	}
-	m = Manifest{Name: nameOf(s.cfg.Cluster, s.cfg.Now(), s.cfg.Node), Position: snap.Position, Node: s.cfg.Node, Recipients: s.cfg.Settings.Recipients}
+	m = backupset.Manifest{Name: nameOf(s.cfg.Cluster, s.cfg.Now(), s.cfg.Node), Position: snap.Position, Node: s.cfg.Node, Recipients: s.cfg.Settings.Recipients}
 	m, err = s.target.save(ctx, m, dir, to)
 	return snap, m, err
 }
@@ -213,7 +186,7 @@ func (s *Scheduler) report(ctx context.Context, err error) {
 	defer s.mu.Unlock()
 	s.failure = nil
 	if err != nil {
-		s.failure = &Failure{s.cfg.Now().UTC(), err.Error()}
+		s.failure = &backupset.Failure{At: s.cfg.Now().UTC(), Error: err.Error()}
 		s.cfg.Metrics.failures.WithLabelValues(s.target.name).Inc()
 		s.cfg.Logger.Error("a backup has failed", "target", s.target.name, "error", err)
 	}

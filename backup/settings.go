@@ -6,20 +6,22 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"github.com/tradepost-crm/tradepost/backupset"
 )
 
 // Settings say where a master backs up to, for whom and how often.
 type Settings struct {
-	Target          string        `yaml:"target"`           // /a/directory, or s3://bucket/prefix?endpoint=https://host&region=name; empty: no backups
-	CredentialsFile string        `yaml:"credentials_file"` // for S3, in the format of ~/.aws/credentials; empty: the AWS_ variables
-	Recipients      []string      `yaml:"recipients"`       // public keys, age1…; the private key of any one opens a backup
-	Every           time.Duration `yaml:"every"`            // counted from midnight UTC; default 6h, at least 1m
-	Keep            Retention     `yaml:"keep"`             // which backups stay
+	Target          string              `yaml:"target"`           // /a/directory, or s3://bucket/prefix?endpoint=https://host&region=name; empty: no backups
+	CredentialsFile string              `yaml:"credentials_file"` // for S3, in the format of ~/.aws/credentials; empty: the AWS_ variables
+	Recipients      []string            `yaml:"recipients"`       // public keys, age1…; the private key of any one opens a backup
+	Every           time.Duration       `yaml:"every"`            // counted from midnight UTC; default 6h, at least 1m
+	Keep            backupset.Retention `yaml:"keep"`             // which backups stay
 }
 
 // DefaultSettings lack only a target and recipients.
 func DefaultSettings() Settings {
-	return Settings{Every: 6 * time.Hour, Keep: Retention{Last: 4, Daily: 7, Weekly: 4}}
+	return Settings{Every: 6 * time.Hour, Keep: backupset.Retention{Last: 4, Daily: 7, Weekly: 4}}
 }
 
 // Validate checks the settings without touching the target. An error begins with the key at fault.

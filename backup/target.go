@@ -20,6 +20,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -60,13 +61,13 @@ func (t *Target) failed(op string, err error) error {
 	return &crm.Error{Code: CodeTarget, Op: op, Item: t.name, Message: strings.TrimSuffix(err.Error(), ".") + "; check that the target exists, has room, and lets this user in"}
 }
 
-func damaged(m Manifest, why any) error {
+func damaged(m backupset.Manifest, why any) error {
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: fmt.Sprintf("%v; take another copy, or an earlier backup", why)}
 }
 
 // Inventory reads every manifest. Objects that are not ours are passed over.
 func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
-	inv := Inventory{Drills: map[string]Drill{}}
+	inv := Inventory{Drills: map[string]backupset.Drill{}}
 	all, err := t.objects.list(ctx)
 	if err != nil {
 		return inv, t.failed("list backups", err)
@@ -76,7 +77,9 @@ func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
 			return inv, t.failed("list backups", err)
 		}
 	}
-	slices.SortFunc(inv.Backups, func(a, b Manifest) int { return cmp.Or(b.Taken.Compare(a.Taken), cmp.Compare(b.Name, a.Name)) })
+	slices.SortFunc(inv.Backups, func(a, b backupset.Manifest) int {
+		return cmp.Or(b.Taken.Compare(a.Taken), cmp.Compare(b.Name, a.Name))
+	})
 	return inv, nil
 }
 
@@ -86,7 +89,7 @@ func (t *Target) enter(ctx context.Context, inv *Inventory, object string, all [
 		inv.orphans = append(inv.orphans, object)
 	}
 	if cluster, ok := strings.CutSuffix(object, drillExt); ok {
-		var d Drill
+		var d backupset.Drill
 		valid, err := t.getJSON(ctx, object, &d)
 		if valid {
 			inv.Drills[cluster] = d
@@ -97,7 +100,7 @@ func (t *Target) enter(ctx context.Context, inv *Inventory, object string, all [
 	if !ok {
 		return nil
 	}
-	var m Manifest
+	var m backupset.Manifest
 	valid, err := t.getJSON(ctx, object, &m)
 	switch {
 	case valid && m.Format == format && m.Name == name && slices.Contains(all, name+archiveExt):
@@ -131,7 +134,7 @@ func (t *Target) putJSON(ctx context.Context, object string, v any) error {
 
 // save makes a backup of the files in dir and completes its manifest. The archive is made beside dir
 // first, so that an upload knows its size, and read back before the manifest says that it is there.
-func (t *Target) save(ctx context.Context, m Manifest, dir string, to []age.Recipient) (Manifest, error) {
+func (t *Target) save(ctx context.Context, m backupset.Manifest, dir string, to []age.Recipient) (backupset.Manifest, error) {
 	f, err := os.CreateTemp(filepath.Dir(dir), "archive-")
 	if err != nil {
 		return m, err
@@ -157,9 +160,11 @@ func (t *Target) save(ctx context.Context, m Manifest, dir string, to []age.Reci
 
 // Verify reads a backup's archive and compares it with the manifest, which takes no key. The error is
 // of code corrupt if they differ.
-func (t *Target) Verify(ctx context.Context, m Manifest) error { return t.download(ctx, m, io.Discard) }
+func (t *Target) Verify(ctx context.Context, m backupset.Manifest) error {
+	return t.download(ctx, m, io.Discard)
+}
 
-func (t *Target) download(ctx context.Context, m Manifest, w io.Writer) error {
+func (t *Target) download(ctx context.Context, m backupset.Manifest, w io.Writer) error {
 	r, err := t.objects.get(ctx, m.Name+archiveExt)
 	if err != nil {
 		return t.failed("read backup", err)
@@ -177,7 +182,7 @@ func (t *Target) download(ctx context.Context, m Manifest, w io.Writer) error {
 
 // Fetch verifies a backup and unpacks its files into dir, which is empty. identities is the content of
 // a file of age-keygen. Errors are those of Verify, of [CodeIdentity], and of dir's file system.
-func (t *Target) Fetch(ctx context.Context, m Manifest, identities []byte, dir string) error {
+func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identities []byte, dir string) error {
 	wrongKey := &crm.Error{Code: CodeIdentity, Op: "open backup", Item: m.Name,
 		Message: "the identity does not open it; it takes the file that age-keygen wrote for " + strings.Join(m.Recipients, " or ")}
 	with, err := age.ParseIdentities(bytes.NewReader(identities))
@@ -204,19 +209,19 @@ func (t *Target) Fetch(ctx context.Context, m Manifest, identities []byte, dir s
 }
 
 // RecordDrill notes that a backup has passed a drill. Masters read it there for their metrics.
-func (t *Target) RecordDrill(ctx context.Context, m Manifest, at time.Time) error {
-	return t.failed("record drill", t.putJSON(ctx, filepath.Base(m.Cluster)+drillExt, Drill{m.Name, at.UTC()}))
+func (t *Target) RecordDrill(ctx context.Context, m backupset.Manifest, at time.Time) error {
+	return t.failed("record drill", t.putJSON(ctx, filepath.Base(m.Cluster)+drillExt, backupset.Drill{Backup: m.Name, At: at.UTC()}))
 }
 
 // prune removes a cluster's expired backups and returns their names. It also removes what uploads
 // have left that were interrupted so long ago that no master can be at them still.
-func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, keep Retention, now time.Time) (removed []string, err error) {
+func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, keep backupset.Retention, now time.Time) (removed []string, err error) {
 	inv, err := t.Inventory(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var doomed []string
-	for _, m := range keep.expired(inv.of(cluster, timeline, now)) {
+	for _, m := range expired(keep, inv.of(cluster, timeline, now)) {
 		doomed, removed = append(doomed, m.Name+manifestExt, m.Name+archiveExt), append(removed, m.Name)
 	}
 	for _, object := range inv.orphans {

@@ -13,9 +13,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/jobs"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 const (
@@ -28,7 +27,7 @@ const (
 var importing = section{operations: []string{opImport, opImportMemory, opExport}, measure: (*bench).measureImport}
 
 // flatSpec makes accounts, products, orders and lines of each row.
-var flatSpec = datafile.Spec{Entity: "order_line", Currency: "EUR", CreateLinks: []string{"order", "product"}, Set: []string{"order.status=invoiced"},
+var flatSpec = api.ImportSpec{Entity: "order_line", Currency: "EUR", CreateLinks: []string{"order", "product"}, Set: []string{"order.status=invoiced"},
 	Map: []string{"Invoice=order.external_id", "Invoice=order.number", "Date=order.order_date", "Customer=order.account.external_id", "Customer=order.account.name",
 		"Country=order.region", "Code=product.external_id", "Code=product.code", "Description=product.name"}}
 
@@ -91,7 +90,7 @@ func (b *bench) measureImport(ctx context.Context) (err error) {
 }
 
 func (b *bench) importAndExport(ctx context.Context, child *child, file string) error {
-	api := &httpapi.Client{BaseURL: strings.TrimSuffix(child.base, "/api/v1/"), Token: child.token}
+	cl := &client.Client{BaseURL: strings.TrimSuffix(child.base, "/api/v1/"), Token: child.token}
 	_, before, err := child.memory()
 	if err != nil {
 		return err
@@ -105,19 +104,19 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 		return err
 	}
 	defer f.Close()
-	job, err := api.Upload(ctx, filepath.Base(file), f)
+	job, err := cl.Upload(ctx, filepath.Base(file), f)
 	if err == nil {
-		job, err = api.Import(ctx, job.ID, flatSpec, false)
+		job, err = cl.Import(ctx, job.ID, flatSpec, false)
 	}
 	most := before
 	for err == nil && job.State.Active() {
 		var now int
 		if _, now, err = child.memory(); err == nil {
 			most = max(most, now)
-			job, err = api.Job(ctx, job.ID, 200*time.Millisecond)
+			job, err = cl.Job(ctx, job.ID, 200*time.Millisecond)
 		}
 	}
-	if err == nil && (job.State != jobs.Done || job.Counts.Created != b.lines) {
+	if err == nil && (job.State != api.JobDone || job.Counts.Created != b.lines) {
 		err = fmt.Errorf("the import: %s, %+v, %w", job.State, job.Counts, job.Error.Err())
 	}
 	if err != nil {
@@ -140,7 +139,7 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 		return nil
 	}
 	began := time.Now()
-	if err := api.Export(ctx, "order_line", httpapi.Export{}, io.Discard); err != nil {
+	if err := cl.Export(ctx, "order_line", client.Export{}, io.Discard); err != nil {
 		return err
 	}
 	took := time.Since(began)

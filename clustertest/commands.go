@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/devcluster"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -339,7 +339,7 @@ func thaw(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(nodes, func(n httpapi.NodeText) bool { return n.Site == args[0] })
+	i := slices.IndexFunc(nodes, func(n api.NodeText) bool { return n.Site == args[0] })
 	if i < 0 {
 		return fmt.Errorf("site %s has no node", args[0])
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -19,7 +20,7 @@ func convert(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	to := httpapi.ConversionText{Account: httpapi.Another, Contact: httpapi.Another}
+	to := api.ConversionText{Account: httpapi.Another, Contact: httpapi.Another}
 	fields := options(args[2:])
 	for name, into := range map[string]*string{"account": &to.Account, "contact": &to.Contact} {
 		if alias, ok := fields[name]; ok {
@@ -33,7 +34,7 @@ func convert(w *world, ctx context.Context, args []string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		if to.Opportunity == nil {
-			to.Opportunity = httpapi.Fields{}
+			to.Opportunity = api.Fields{}
 		}
 		to.Opportunity[name] = fields[name]
 	}

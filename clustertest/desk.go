@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // saveView keeps a list under a name that everybody sees: NODE ENTITY NAME FILTER.
@@ -26,11 +26,11 @@ func saveView(w *world, ctx context.Context, args []string) error {
 
 // mass changes all records of a view: NODE ENTITY VIEW field=value …
 func mass(w *world, ctx context.Context, args []string) error {
-	client, err := w.client(ctx, args[0])
+	conn, err := w.client(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	views, err := client.Views(ctx, args[1])
+	views, err := conn.Views(ctx, args[1])
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func mass(w *world, ctx context.Context, args []string) error {
 	if i < 0 {
 		return fmt.Errorf("%s has no view %q", args[0], args[2])
 	}
-	m := httpapi.MassUpdate{Entity: args[1], Filter: views[i].Filter, Verb: "patch", Set: httpapi.Fields{}, Name: strings.Join(args[3:], " ")}
+	m := client.MassUpdate{Entity: args[1], Filter: views[i].Filter, Verb: "patch", Set: api.Fields{}, Name: strings.Join(args[3:], " ")}
 	for _, word := range args[3:] {
 		name, text, _ := strings.Cut(word, "=")
 		if set, ok := strings.CutSuffix(name, "+"); ok {
@@ -47,7 +47,7 @@ func mass(w *world, ctx context.Context, args []string) error {
 		}
 		m.Set[name] = text
 	}
-	done, err := client.MassUpdate(ctx, m, nil)
+	done, err := conn.MassUpdate(ctx, m, nil)
 	w.mass = done.ID
 	w.printf("%d changed", done.Changed)
 	for _, r := range done.Refused {
@@ -74,7 +74,7 @@ func undo(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	done, err := client.Undo(ctx, httpapi.UndoText{}, 0)
+	done, err := client.Undo(ctx, api.UndoText{}, 0)
 	for _, b := range done.Back {
 		w.printf("put back %s", b.Title)
 	}
@@ -82,7 +82,7 @@ func undo(w *world, ctx context.Context, args []string) error {
 	return err
 }
 
-func (w *world) printLeft(done httpapi.Undone) {
+func (w *world) printLeft(done api.Undone) {
 	for _, l := range done.Left {
 		w.printf("left alone %s %s, %s", l.Title, l.Field, l.Message)
 	}

@@ -6,8 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // play runs script lines whose output does not matter.
@@ -58,25 +59,25 @@ func TestETag_OfAnotherBranchVouchesForNothingPendingHere(t *testing.T) {
 				here, err := w.client(ctx, "porto")
 				must(err)
 				id := w.id("account/acme").String()
-				page, _, err := there.Get(ctx, "account", id, httpapi.Asked{})
+				page, _, err := there.Get(ctx, "account", id, client.Asked{})
 				must(err)
 				if !strings.Contains(page.Token, ".") {
 					t.Errorf("token %s names no pending edit", page.Token)
 				}
-				saved, err := here.Patch(ctx, "account", id, page.Token, httpapi.Fields{"phone": "+351 22 222 2222"}, 0)
+				saved, err := here.Patch(ctx, "account", id, page.Token, api.Fields{"phone": "+351 22 222 2222"}, 0)
 				must(err)
 				must(w.play(ctx, "wait 1s", "heal", "settle"))
-				api, err := w.api(ctx, "porto")
+				cl, err := w.api(ctx, "porto")
 				must(err)
-				o, err := api.Await(ctx, saved.Seq)
+				o, err := cl.Await(ctx, saved.Seq)
 				must(err)
 				if o.Kind.String() != c.outcome {
 					t.Errorf("with %s: %v, want %s", page.Token, o.Kind, c.outcome)
 				}
 				for _, node := range []string{"porto", "lisbon", "hq"} {
-					client, err := w.client(ctx, node)
+					conn, err := w.client(ctx, node)
 					must(err)
-					list, err := client.Attention(ctx, httpapi.Watch{Kind: "conflict", Record: id})
+					list, err := conn.Attention(ctx, client.Watch{Kind: "conflict", Record: id})
 					must(err)
 					if len(list.Items) != c.conflicts {
 						t.Errorf("%s shows %d conflicts, want %d", node, len(list.Items), c.conflicts)

@@ -5,32 +5,33 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // followUp makes the next document of a sale and calls it as the script says. Of the words
 // NUMBER=QUANTITY each is a line, and the others are fields.
 func followUp(w *world, ctx context.Context, args []string) error {
-	client, err := w.client(ctx, args[0])
+	conn, err := w.client(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	what := httpapi.FollowUpText{}
+	what := api.FollowUpText{}
 	for name, value := range options(args[3:]) {
 		into := &what.Fields
 		if strings.Trim(name, "0123456789") == "" {
 			into = &what.Lines
 		}
 		if *into == nil {
-			*into = httpapi.Fields{}
+			*into = api.Fields{}
 		}
 		(*into)[name] = value
 	}
 	from, _, _ := strings.Cut(args[1], "/")
 	to, _, _ := strings.Cut(args[2], "/")
-	do := map[string]func(context.Context, string, httpapi.FollowUpText, httpapi.Wait) (httpapi.Mutated, error){
-		"quote order": client.Order, "order shipment": client.Ship, "order invoice": client.Invoice, "invoice credit_note": client.Credit}[from+" "+to]
+	do := map[string]func(context.Context, string, api.FollowUpText, client.Wait) (client.Mutated, error){
+		"quote order": conn.Order, "order shipment": conn.Ship, "order invoice": conn.Invoice, "invoice credit_note": conn.Credit}[from+" "+to]
 	if do == nil {
 		return fmt.Errorf("no %s is made of a %s", to, from)
 	}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // erase erases a person through the HTTP API, whatever is under way, and prints what became of
@@ -20,7 +20,7 @@ func erase(w *world, ctx context.Context, args []string) error {
 		return err
 	}
 	entity, _, _ := strings.Cut(args[1], "/")
-	done, err := client.ErasePerson(ctx, httpapi.Forgetting{Of: []string{entity + ":" + w.id(args[1]).String()}, Reason: "asked", Force: true})
+	done, err := client.ErasePerson(ctx, api.Forgetting{Of: []string{entity + ":" + w.id(args[1]).String()}, Reason: "asked", Force: true})
 	if err != nil {
 		return err
 	}

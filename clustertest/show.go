@@ -8,9 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -85,7 +86,7 @@ func standings(w *world, ctx context.Context, _ []string) error {
 		return err
 	}
 	nodes, err := client.Nodes(ctx)
-	slices.SortFunc(nodes, func(a, b httpapi.NodeText) int { return strings.Compare(a.Site, b.Site) }) // who joined first is chance
+	slices.SortFunc(nodes, func(a, b api.NodeText) int { return strings.Compare(a.Site, b.Site) }) // who joined first is chance
 	for _, n := range nodes {
 		if n.Role != "replica" {
 			continue
@@ -148,20 +149,20 @@ func purges(w *world, ctx context.Context, _ []string) error {
 
 // items returns the open items of the attention list in an order that does not
 // depend on their ids.
-func (w *world) items(ctx context.Context, node string) ([]httpapi.Attention, error) {
-	client, err := w.client(ctx, node)
+func (w *world) items(ctx context.Context, node string) ([]api.Attention, error) {
+	conn, err := w.client(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	page, err := client.Attention(ctx, httpapi.Watch{Limit: query.MaxLimit})
+	page, err := conn.Attention(ctx, client.Watch{Limit: query.MaxLimit})
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(page.Items, func(a, b httpapi.Attention) int { return cmp.Compare(w.describe(a), w.describe(b)) })
+	slices.SortFunc(page.Items, func(a, b api.Attention) int { return cmp.Compare(w.describe(a), w.describe(b)) })
 	return page.Items, nil
 }
 
-func (w *world) describe(a httpapi.Attention) string {
+func (w *world) describe(a api.Attention) string {
 	text := a.Kind + " " + w.name(a.Entity, a.Record)
 	if a.Field != "" {
 		text += " " + a.Field
@@ -196,19 +197,19 @@ func resolve(w *world, ctx context.Context, args []string) error {
 		return err
 	}
 	id := w.id(args[1]).String()
-	items = slices.DeleteFunc(items, func(a httpapi.Attention) bool { return a.Record != id })
+	items = slices.DeleteFunc(items, func(a api.Attention) bool { return a.Record != id })
 	if len(items) != 1 {
 		return fmt.Errorf("%d open items are about %s", len(items), args[1])
 	}
-	client, err := w.client(ctx, args[0])
+	conn, err := w.client(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	var got httpapi.Mutated
+	var got client.Mutated
 	if fields := fieldsOf(args[3:]); len(fields) > 0 {
-		got, err = client.Apply(ctx, items[0].ID, fields, 0)
+		got, err = conn.Apply(ctx, items[0].ID, fields, 0)
 	} else {
-		got, err = client.Resolve(ctx, items[0].ID, args[2], 0)
+		got, err = conn.Resolve(ctx, items[0].ID, args[2], 0)
 	}
 	if err != nil {
 		return err
@@ -217,7 +218,7 @@ func resolve(w *world, ctx context.Context, args []string) error {
 }
 
 // keep notes an edit that a node has taken, for the command outcomes.
-func (w *world) keep(ctx context.Context, node string, got httpapi.Mutated) error {
+func (w *world) keep(ctx context.Context, node string, got client.Mutated) error {
 	m, err := w.node(ctx, node)
 	if err != nil {
 		return err
@@ -227,8 +228,8 @@ func (w *world) keep(ctx context.Context, node string, got httpapi.Mutated) erro
 	return nil
 }
 
-func fieldsOf(args []string) httpapi.Fields {
-	fields := httpapi.Fields{}
+func fieldsOf(args []string) api.Fields {
+	fields := api.Fields{}
 	for _, a := range args {
 		name, value, _ := strings.Cut(a, "=")
 		fields[name] = value

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/devcluster"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/wan"
@@ -155,7 +155,7 @@ func (w *world) api(ctx context.Context, name string) (app.Node, error) {
 }
 
 // client is how somebody beside the node uses its HTTP API.
-func (w *world) client(ctx context.Context, name string) (*httpapi.Client, error) {
+func (w *world) client(ctx context.Context, name string) (*client.Client, error) {
 	m, err := w.node(ctx, name)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package datafile
 import (
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -28,7 +29,7 @@ func ParseAssignments(schema *crm.Schema, e *crm.Entity, args []string) (*Assign
 		if f := e.Field(path); f != nil && f.Kind == crm.Choices {
 			text = strings.ReplaceAll(text, ",", ";")
 		}
-		if err := m.addSet(Spec{Set: []string{path + "=" + text}}); err != nil {
+		if err := m.addSet(api.ImportSpec{Set: []string{path + "=" + text}}); err != nil {
 			return nil, err
 		}
 	}

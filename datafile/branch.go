@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -51,7 +52,7 @@ func (m *mapping) makesLink(name string) bool {
 }
 
 // checkMakes refuses a path of --create-links that leads over no link.
-func (m *mapping) checkMakes(Spec) error {
+func (m *mapping) checkMakes(api.ImportSpec) error {
 	for _, path := range m.makes {
 		e := m.entity
 		for name := range strings.SplitSeq(path, ".") {
@@ -90,7 +91,7 @@ func (m *mapping) growConstant(t target, value string) error {
 		b = m.sprout(t)
 		m.set = append(m.set, constant{target{column: -1, field: t.field, branch: b, optional: t.optional}, value})
 	}
-	return b.m.addSet(Spec{Set: []string{t.branch.rest + "=" + value}})
+	return b.m.addSet(api.ImportSpec{Set: []string{t.branch.rest + "=" + value}})
 }
 
 func (m *mapping) sprout(t target) *branch {

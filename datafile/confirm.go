@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -20,7 +21,7 @@ type Tentative struct {
 	Entity crm.EntityID
 	Record crm.RecordID
 	Key    crm.FieldID // that identifies the row; 0: none
-	Counts Counts      // what it added to the counts of the import, apart from Pending
+	Counts api.Counts  // what it added to the counts of the import, apart from Pending
 	Seqs   []crm.Seq   // the Mutations that it depends on; none: the row was deferred, and is always retried
 }
 

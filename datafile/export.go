@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/contactfile"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -45,7 +46,7 @@ type Writer interface {
 // NewWriter returns the Writer of an Order, which writes to w. The titles of what records
 // link to are read from what reader returns.
 func NewWriter(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader) (Writer, error) {
-	if err := (Spec{Zone: o.Zone}).Validate(); err != nil {
+	if err := (api.ImportSpec{Zone: o.Zone}).Validate(); err != nil {
 		return nil, err
 	}
 	switch o.Format {
@@ -206,7 +207,7 @@ func newCards(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader) 
 	if o.Format == Card3 {
 		version = "3.0"
 	}
-	out := &cardWriter{w: contactfile.NewWriter(w, t, version, Spec{Zone: o.Zone}.zone()), reader: reader}
+	out := &cardWriter{w: contactfile.NewWriter(w, t, version, zoneOf(api.ImportSpec{Zone: o.Zone})), reader: reader}
 	for _, column := range t.Columns() {
 		name, part, _ := strings.Cut(strings.TrimSuffix(column, "?"), ".")
 		c := cardColumn{field: e.Field(name), part: catalog.Part(part)}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -84,7 +85,7 @@ func (r *runner) countLink(e Edit, seqs []crm.Seq) {
 	}
 	r.fates.Linked++
 	if seqs != nil {
-		r.tentative(Tentative{Entity: e.Entity, Record: e.Record, Counts: Counts{Linked: 1}, Seqs: seqs})
+		r.tentative(Tentative{Entity: e.Entity, Record: e.Record, Counts: api.Counts{Linked: 1}, Seqs: seqs})
 	}
 }
 

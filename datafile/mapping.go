@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/contactfile"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -59,9 +60,9 @@ func own(header []string, h string) bool {
 
 // newMapping matches the header with the entity's fields: what the Spec says
 // first, then the names, labels and aliases that the schema knows.
-func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec Spec) (*mapping, error) {
+func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.ImportSpec) (*mapping, error) {
 	m := &mapping{schema: schema, entity: e, header: t.header, cards: t.cards != nil, ignored: map[int]bool{}, values: map[int]map[string]string{}, known: map[int]string{}, makes: spec.CreateLinks}
-	for _, step := range []func(Spec) error{m.checkMakes, m.addMaps, m.addValues, m.addSet, m.addKey, m.addSkips} {
+	for _, step := range []func(api.ImportSpec) error{m.checkMakes, m.addMaps, m.addValues, m.addSet, m.addKey, m.addSkips} {
 		if err := step(spec); err != nil {
 			return nil, err
 		}
@@ -86,7 +87,7 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec Spec) (*ma
 	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.cards && m.preset == nil {
 		return nil, misuse(strings.Join(m.unmapped, ", "), `no field of %s is known by this header; say --map "%s=field", --map "%s=" to leave the column out, or --ignore-unmapped`, e.Name, m.unmapped[0], m.unmapped[0])
 	}
-	if m.key == nil && spec.Mode == Update {
+	if m.key == nil && spec.Mode == api.ImportUpdate {
 		return nil, misuse("--key", "an update must tell which record a row means; map a column to external_id or name a key")
 	}
 	return m, m.settleBranches()
@@ -104,7 +105,7 @@ func (m *mapping) column(flag, header string) (int, error) {
 	return 0, misuse(flag, "the file has no column %q%s", header, query.Suggest(header, m.header))
 }
 
-func (m *mapping) addMaps(spec Spec) error {
+func (m *mapping) addMaps(spec api.ImportSpec) error {
 	for _, text := range spec.Map {
 		header, path, ok := cutLast(text, "=")
 		if !ok {
@@ -213,7 +214,7 @@ func fieldNames(e *crm.Entity) []string {
 	return names
 }
 
-func (m *mapping) addValues(spec Spec) error {
+func (m *mapping) addValues(spec api.ImportSpec) error {
 	for _, text := range spec.MapValue {
 		before, value, ok := cutLast(text, "=")
 		header, cell, ok2 := strings.Cut(before, ":")
@@ -232,7 +233,7 @@ func (m *mapping) addValues(spec Spec) error {
 	return nil
 }
 
-func (m *mapping) addSet(spec Spec) error {
+func (m *mapping) addSet(spec api.ImportSpec) error {
 	for _, text := range spec.Set {
 		path, value, ok := strings.Cut(text, "=")
 		if !ok {
@@ -255,7 +256,7 @@ func (m *mapping) addSet(spec Spec) error {
 	return nil
 }
 
-func (m *mapping) addKey(spec Spec) error {
+func (m *mapping) addKey(spec api.ImportSpec) error {
 	for _, header := range spec.KeyFrom {
 		i, err := m.column("--key-from", header)
 		if err != nil {
@@ -268,7 +269,7 @@ func (m *mapping) addKey(spec Spec) error {
 
 // addMatches maps the columns that no flag speaks for. Where columns without a field may be left out,
 // so is the second of two that mean the same.
-func (m *mapping) addMatches(spec Spec) {
+func (m *mapping) addMatches(spec api.ImportSpec) {
 	for i, h := range m.header {
 		if m.ignored[i] || own(m.header, h) || m.speaksFor(i) {
 			continue

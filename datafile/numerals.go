@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -41,9 +42,9 @@ func (n numerals) number(s string) string {
 		s = "-" + strings.TrimSuffix(inner, ")")
 	}
 	switch {
-	case n.decimals == Comma && grouped(s, ".", ","):
+	case n.decimals == api.DecimalComma && grouped(s, ".", ","):
 		return strings.NewReplacer(".", "", "'", "", " ", "", "\u00a0", "", "\u202f", "", ",", ".").Replace(s)
-	case n.decimals == Point && grouped(s, ",", "."):
+	case n.decimals == api.DecimalPoint && grouped(s, ",", "."):
 		return strings.NewReplacer(",", "", "'", "", "\u00a0", "", "\u202f", "").Replace(s)
 	}
 	return s
@@ -62,10 +63,10 @@ func grouped(s, mark, decimal string) bool {
 func (n numerals) date(s string) (string, bool) {
 	day, clock, _ := strings.Cut(strings.TrimSpace(s), " ")
 	p := dateParts(day)
-	if p == nil || n.dates == YearFirst || n.dates == "" {
+	if p == nil || n.dates == api.YearFirst || n.dates == "" {
 		return "", false
 	}
-	if n.dates == MonthFirst {
+	if n.dates == api.MonthFirst {
 		p[0], p[1] = p[1], p[0]
 	}
 	if len(p[2]) == 2 { // as POSIX has it
@@ -148,21 +149,21 @@ func (h *habit) see(k crm.Kind, s string) {
 func (h habit) settle(said numerals) (n numerals, sure bool) {
 	n, sure = said, true
 	if n.decimals == "" && h.comma != h.point {
-		n.decimals = Point
+		n.decimals = api.DecimalPoint
 		if h.comma > h.point {
-			n.decimals = Comma
+			n.decimals = api.DecimalComma
 		}
 	}
 	if n.dates != "" || h.dated == 0 {
 		return n, true
 	}
 	switch {
-	case h.dayFirst > h.monthFirst || h.dayFirst == h.monthFirst && (h.pointed || n.decimals == Comma):
-		n.dates = DayFirst
+	case h.dayFirst > h.monthFirst || h.dayFirst == h.monthFirst && (h.pointed || n.decimals == api.DecimalComma):
+		n.dates = api.DayFirst
 	case h.monthFirst > h.dayFirst:
-		n.dates = MonthFirst
+		n.dates = api.MonthFirst
 	default:
-		n.dates = DayFirst
+		n.dates = api.DayFirst
 	}
 	return n, h.pointed || h.dayFirst != h.monthFirst
 }

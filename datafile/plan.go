@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -22,9 +23,9 @@ type File struct {
 
 // A Plan is what a file was found to hold, and what becomes of its rows.
 type Plan struct {
-	Finding
+	api.FileProfile
 	file    File
-	spec    Spec
+	spec    api.ImportSpec
 	site    string
 	form    importForm
 	seen    *cardsSeen
@@ -35,43 +36,11 @@ type Plan struct {
 // Sealed returns the path of a sealed field that the import fills, "" if it fills none.
 func (p *Plan) Sealed() string { return p.m.sealed() }
 
-// A Finding is what a survey tells people of a file.
-type Finding struct {
-	Rows      int      `json:"rows"`
-	SHA256    string   `json:"sha256"`
-	Encoding  string   `json:"encoding,omitempty"`
-	Delimiter string   `json:"delimiter,omitempty"`
-	Dates     string   `json:"dates,omitempty"`
-	Decimals  string   `json:"decimals,omitempty"`
-	Doubtful  bool     `json:"dates_doubtful,omitempty"` // nothing in the file shows whether its dates have the day or the month first
-	Program   string   `json:"program,omitempty"`        // that has written the file
-	Key       string   `json:"key,omitempty"`            // that tells the rows apart; "": their place in the file does
-	Columns   []Column `json:"columns"`
-	Guesses   []string `json:"guesses,omitempty"`  // sentences about what may be wrong
-	LeftOut   []Other  `json:"left_out,omitempty"` // items of a file of cards that are no rows
-	Homeless  []Other  `json:"homeless,omitempty"` // columns of one that have something in them and no field
-}
-
-// A Column is a column of the file, and the paths of the fields that it fills.
-type Column struct {
-	Header string   `json:"header"`
-	Paths  []string `json:"paths"`            // none: the column is left out
-	By     string   `json:"by,omitempty"`     // how that is known: asked, program, name (of the field), or alias
-	Sample string   `json:"sample,omitempty"` // the first cell that has something in it
-}
-
-// An Other is something that an import leaves out.
-type Other struct {
-	What  string `json:"what"`
-	Count int    `json:"count"`
-	Taker string `json:"taker,omitempty"` // the entity whose import takes it
-}
-
 // Survey reads a file once. It finds out how the file is written where the Spec does not
 // say, and matches its columns with the fields of the schema. A file that cannot be cut
 // into rows, or of which a column has nowhere to go, is refused with an error that says
 // what to do. The site is that which imports.
-func Survey(ctx context.Context, f File, spec Spec, schema *crm.Schema, site string) (*Plan, error) {
+func Survey(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema, site string) (*Plan, error) {
 	if err := spec.Validate(); err != nil {
 		return nil, err
 	}
@@ -149,7 +118,7 @@ func (p *Plan) describe(v survey, look looker) {
 		if paths[i] != nil {
 			p.columns = append(p.columns, i)
 		}
-		p.Columns = append(p.Columns, Column{Header: h, Paths: paths[i], By: p.m.known[i], Sample: look.samples[i]})
+		p.Columns = append(p.Columns, api.ImportColumn{Header: h, Paths: paths[i], By: p.m.known[i], Sample: look.samples[i]})
 	}
 	if v.cards != nil {
 		p.Delimiter, p.LeftOut, p.Homeless = "", v.cards.leftOut(), v.cards.homeless(p.m)
@@ -230,7 +199,7 @@ func (p *Plan) open() (*fileTable, func() error, error) {
 }
 
 func (p *Plan) fileForm() fileForm {
-	return fileForm{csvForm: csvForm{p.spec.Encoding, p.spec.Delimiter}, zone: p.spec.zone(), site: p.site, room: p.file.Dir, fixes: p.file.Fixes, most: p.file.Most}
+	return fileForm{csvForm: csvForm{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site, room: p.file.Dir, fixes: p.file.Fixes, most: p.file.Most}
 }
 
 // Repeated returns the columns that a file of failed rows has of the original: all but

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
@@ -40,7 +41,7 @@ func TestPresets(t *testing.T) {
 	} {
 		name := filepath.Join(t.TempDir(), "export.csv")
 		must(t, os.WriteFile(name, []byte(c.header+"\n"), 0o600))
-		p, err := Survey(t.Context(), File{Name: name, Open: func() (io.ReadCloser, error) { return os.Open(name) }}, Spec{Entity: c.entity}, schema, "lisbon")
+		p, err := Survey(t.Context(), File{Name: name, Open: func() (io.ReadCloser, error) { return os.Open(name) }}, api.ImportSpec{Entity: c.entity}, schema, "lisbon")
 		if err != nil {
 			t.Errorf("%s, %s: %v", c.program, c.entity, err)
 			continue

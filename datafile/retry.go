@@ -3,6 +3,7 @@ package datafile
 import (
 	"context"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -13,7 +14,7 @@ import (
 //
 // No Mutation of the import may be undecided when the pass starts. A Retry serves one Run.
 type Retry struct {
-	rows   map[int]Counts // by line: what the first pass counted
+	rows   map[int]api.Counts // by line: what the first pass counted
 	links  []Tentative
 	logged map[editKey]bool      // of the unconfirmed records only
 	keys   map[crm.RecordID]bool // of the rows read so far that are retried
@@ -28,7 +29,7 @@ type editKey struct {
 // NewRetry returns the second pass for the results of Unconfirmed. known reports whether a value is
 // older than the import or was set by it: a row that would overwrite any other value fails.
 func NewRetry(unconfirmed []Tentative, known func(crm.Stamp) bool) *Retry {
-	r := &Retry{rows: map[int]Counts{}, logged: map[editKey]bool{}, keys: map[crm.RecordID]bool{}, known: known}
+	r := &Retry{rows: map[int]api.Counts{}, logged: map[editKey]bool{}, keys: map[crm.RecordID]bool{}, known: known}
 	for _, t := range unconfirmed {
 		if t.Line == 0 {
 			r.links = append(r.links, t)
@@ -89,10 +90,10 @@ func (r *Retry) overwritten(have *current, changes []change) string {
 }
 
 // correct turns the result of a row into the difference from its result in the first pass.
-func (r *Retry) correct(line int, n Counts, p *Problem) (Counts, *Problem) {
+func (r *Retry) correct(line int, n api.Counts, p *Problem) (api.Counts, *Problem) {
 	was, retried := r.rows[line]
 	if !retried {
-		return Counts{}, nil
+		return api.Counts{}, nil
 	}
 	if n.Unchanged > 0 && was.Rows() > 0 { // it was stored after all
 		partial := max(n.Partial, was.Partial)
@@ -102,7 +103,7 @@ func (r *Retry) correct(line int, n Counts, p *Problem) (Counts, *Problem) {
 	if n.Partial > 0 && was.Partial > 0 {
 		p = nil
 	}
-	n.add(was, -1)
+	n.Subtract(was)
 	n.Pending--
 	return n, p
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -68,40 +69,9 @@ type Change struct {
 
 // Fates are what became of some rows that follow each other.
 type Fates struct {
-	Counts
+	api.Counts
 	Problems  []Problem   // by row
 	Tentative []Tentative // the results that the masters have yet to confirm
-}
-
-// Counts says what became of rows.
-type Counts struct {
-	Created   int `json:"created"`
-	Updated   int `json:"updated"`
-	Unchanged int `json:"unchanged"`
-	Failed    int `json:"failed"`
-	Skipped   int `json:"skipped"`                 // left out by --skip and --skip-empty
-	Partial   int `json:"partial,omitempty"`       // of the first three: without a value that cannot be used
-	Linked    int `json:"created_links,omitempty"` // further records, made because rows link to them
-	Alike     int `json:"alike,omitempty"`         // of Created: may be there twice now
-	Pending   int `json:"pending"`                 // rows that await the masters; the other counts include them, and may still change
-}
-
-// Rows returns how many rows are counted.
-func (n Counts) Rows() int { return n.Created + n.Updated + n.Unchanged + n.Failed + n.Skipped }
-
-// Add adds m to n.
-func (n *Counts) Add(m Counts) { n.add(m, 1) }
-
-func (n *Counts) add(m Counts, sign int) {
-	n.Created += sign * m.Created
-	n.Updated += sign * m.Updated
-	n.Unchanged += sign * m.Unchanged
-	n.Failed += sign * m.Failed
-	n.Skipped += sign * m.Skipped
-	n.Partial += sign * m.Partial
-	n.Linked += sign * m.Linked
-	n.Alike += sign * m.Alike
-	n.Pending += sign * m.Pending
 }
 
 // A Problem is a row that failed, was left out, or came in without a value that

@@ -3,6 +3,7 @@ package datafile
 import (
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -13,7 +14,7 @@ type skip struct {
 	parts   []string // folded, between the stars
 }
 
-func (m *mapping) addSkips(spec Spec) error {
+func (m *mapping) addSkips(spec api.ImportSpec) error {
 	for _, header := range spec.SkipEmpty {
 		if err := m.addSkip("--skip-empty", header, ""); err != nil {
 			return err

@@ -6,13 +6,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/contactfile"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -153,10 +153,10 @@ func (s *cardsSeen) next(name string, cards *contactfile.Reader) (fileRow, error
 }
 
 // leftOut says how many items of the file are no rows, and what takes them.
-func (s *cardsSeen) leftOut() []Other {
-	var out []Other
+func (s *cardsSeen) leftOut() []api.ImportOther {
+	var out []api.ImportOther
 	for _, what := range slices.SortedFunc(maps.Keys(s.others), func(a, b string) int { return cmp.Or(s.others[b]-s.others[a], strings.Compare(a, b)) }) {
-		out = append(out, Other{what, s.others[what], takers[what]})
+		out = append(out, api.ImportOther{What: what, Count: s.others[what], Taker: takers[what]})
 	}
 	return out
 }
@@ -173,21 +173,12 @@ func (s *cardsSeen) instead(entity string) string {
 	return "the file holds nothing to import as " + entity + ", but " + strings.Join(out, "; ")
 }
 
-// Text says what was left out of the named file, and what takes it.
-func (o Other) Text(file string) string {
-	text := fmt.Sprintf("%s: %d", o.What, o.Count)
-	if o.Taker != "" {
-		text += fmt.Sprintf(" (tradepost import %s %s takes them)", o.Taker, file)
-	}
-	return text
-}
-
 // homeless returns the columns that have something in them and no field to go to.
-func (s *cardsSeen) homeless(m *mapping) []Other {
-	var out []Other
+func (s *cardsSeen) homeless(m *mapping) []api.ImportOther {
+	var out []api.ImportOther
 	for i, n := range s.filled {
 		if n > 0 && slices.Contains(m.unmapped, m.header[i]) {
-			out = append(out, Other{What: strings.TrimSuffix(m.header[i], "?"), Count: n})
+			out = append(out, api.ImportOther{What: strings.TrimSuffix(m.header[i], "?"), Count: n})
 		}
 	}
 	return out

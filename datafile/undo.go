@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -26,20 +27,13 @@ type Undo struct {
 	Left func(entity string, id crm.RecordID, title, why string)
 }
 
-// Undone says what an Undo has done.
-type Undone struct {
-	Deleted  int `json:"deleted"`
-	Restored int `json:"restored"` // records that have their old values again
-	Left     int `json:"left"`
-}
-
 // Take takes back edits that were logged together. Those that were logged last are to be
 // taken back first. What never came to be is passed over. After an error nothing counts: what
 // was taken back by then is counted when the edits are taken once more.
 //
 // A connected node waits for the masters. If they refuse anything, the rest is taken back one record
 // at a time. An offline node counts what it has stored.
-func (u Undo) Take(ctx context.Context, edits []Edit) (Undone, error) {
+func (u Undo) Take(ctx context.Context, edits []Edit) (api.ImportUndone, error) {
 	var left []func()
 	report := u.Left
 	u.Left = func(entity string, id crm.RecordID, title, why string) {
@@ -94,7 +88,7 @@ func (u Undo) refusal(ctx context.Context, seq crm.Seq) (why, err error) {
 }
 
 // take takes back the edits with commit, in Mutations of at most size ops.
-func (u Undo) take(ctx context.Context, edits []Edit, size int, commit func(crm.Request) error) (n Undone, err error) {
+func (u Undo) take(ctx context.Context, edits []Edit, size int, commit func(crm.Request) error) (n api.ImportUndone, err error) {
 	var ops []crm.Op
 	if err := await(ctx, u.Node); err != nil {
 		return n, err
@@ -142,7 +136,7 @@ func (u Undo) leave(rd *store.Reader, e Edit, why string) error {
 
 // countDone reports whether nothing is left to take back, and counts what this Undo has
 // done before it was interrupted.
-func (u Undo) countDone(rec *crm.Record, e Edit, n *Undone) bool {
+func (u Undo) countDone(rec *crm.Record, e Edit, n *api.ImportUndone) bool {
 	switch {
 	case rec.Deleted && e.Changes == nil && u.Back(rec.Stamp):
 		n.Deleted++
@@ -232,7 +226,7 @@ func linked(rd *store.Reader, rec *crm.Record) (string, error) {
 }
 
 // send commits the ops, in parts if some are refused: those records stay.
-func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *Undone) error {
+func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *api.ImportUndone) error {
 	return settle(ops, func(ops []crm.Op) error {
 		err := commit(crm.Request{Actor: u.Actor, Intent: "import.undo", Ops: ops})
 		for _, op := range ops {

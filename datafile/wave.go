@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/store"
@@ -143,7 +144,7 @@ func (r *runner) count(it *item, mayHaveLost bool) {
 	case r.Retry != nil:
 		n, problem = r.Retry.correct(t.Line, n, problem)
 	case mayHaveLost && r.missesRecord(it):
-		n, problem = Counts{}, nil
+		n, problem = api.Counts{}, nil
 		r.tentative(t)
 	case it.seqs != nil && it.bad == nil:
 		t.Counts, t.Seqs = n, it.seqs
@@ -173,7 +174,7 @@ func (r *runner) tentative(t Tentative) {
 }
 
 // result returns how a row is counted, and what is wrong with it, if anything is.
-func (r *runner) result(it *item) (n Counts, p *Problem) {
+func (r *runner) result(it *item) (n api.Counts, p *Problem) {
 	row := it.row
 	if it.d != nil {
 		row = it.d.row
@@ -187,13 +188,13 @@ func (r *runner) result(it *item) (n Counts, p *Problem) {
 	}
 	switch fateOf(it) {
 	case Skipped:
-		return Counts{Skipped: 1}, &Problem{Line: row.line, Of: it.skip}
+		return api.Counts{Skipped: 1}, &Problem{Line: row.line, Of: it.skip}
 	case Failed:
 		bad := *it.bad.and(row.left)
 		if it.first != nil {
 			bad.line = row.line
 		}
-		return Counts{Failed: 1}, problem(&bad, "")
+		return api.Counts{Failed: 1}, problem(&bad, "")
 	case Created:
 		if n.Created = 1; it.like {
 			n.Alike = 1
@@ -228,9 +229,9 @@ func (r *runner) plan(it *item) *step {
 				it.fate = Created
 			}
 		}
-	case have != nil && r.spec.Mode == Create && !began:
+	case have != nil && r.spec.Mode == api.ImportCreate && !began:
 		it.bad = &rowError{line: d.row.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
-	case have == nil && r.spec.Mode == Update:
+	case have == nil && r.spec.Mode == api.ImportUpdate:
 		it.bad = r.noSuch(d)
 	case editor != "":
 		it.bad = &rowError{line: d.row.line, code: crm.CodeConflict, text: editor + " changed the record while this row awaited the masters; import the row again to overwrite that change"}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/wan"
 	"github.com/tradepost-crm/tradepost/wansim"
 )
@@ -35,7 +35,7 @@ func (c *Cluster) deskAt(place wan.Site, name string) *Desk {
 func (d *Desk) Close() { d.http.CloseIdleConnections() }
 
 // To returns a client of m's API with its first token.
-func (d *Desk) To(m *Member) (*httpapi.Client, error) {
+func (d *Desk) To(m *Member) (*client.Client, error) {
 	n, err := m.Node()
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (d *Desk) To(m *Member) (*httpapi.Client, error) {
 	if d.at == m.Place {
 		addr = n.HTTPAddr()
 	}
-	return &httpapi.Client{BaseURL: "http://" + addr, Token: token, HTTP: d.http}, nil
+	return &client.Client{BaseURL: "http://" + addr, Token: token, HTTP: d.http}, nil
 }
 
 func (d *Desk) dial(ctx context.Context, network, addr string) (net.Conn, error) {

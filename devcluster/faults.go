@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -49,16 +50,16 @@ func (c *Cluster) Between(a, b string, fault func(a, b string) error) error {
 // wan gives the nodes' HTTP API power over the WAN.
 func (c *Cluster) wan() *httpapi.Wan {
 	return &httpapi.Wan{
-		Links: func(context.Context) ([]httpapi.WanLink, error) { return c.links(), nil },
+		Links: func(context.Context) ([]api.WanLink, error) { return c.links(), nil },
 		Cut:   func(_ context.Context, site string) error { return c.Cut(site) },
 		Heal:  func(_ context.Context, site string) error { return c.Heal(site) },
 	}
 }
 
-func (c *Cluster) links() []httpapi.WanLink {
-	var out []httpapi.WanLink
+func (c *Cluster) links() []api.WanLink {
+	var out []api.WanLink
 	for _, l := range c.net.Links() {
-		out = append(out, httpapi.WanLink{A: l.A, B: l.B, RTTMillis: millis(l.RTT), Cut: l.CutAB || l.CutBA, Bytes: l.BytesAB + l.BytesBA})
+		out = append(out, api.WanLink{A: l.A, B: l.B, RTTMillis: millis(l.RTT), Cut: l.CutAB || l.CutBA, Bytes: l.BytesAB + l.BytesBA})
 	}
 	return out
 }

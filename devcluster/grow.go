@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/placement"
@@ -81,20 +82,20 @@ func (c *Cluster) grow(ctx context.Context, w io.Writer) error {
 	return errors.Join(errs...)
 }
 
-func (c *Cluster) fill(ctx context.Context, v rollout.Vacancy, w io.Writer) error {
+func (c *Cluster) fill(ctx context.Context, v api.Vacancy, w io.Writer) error {
 	place, err := c.net.Matrix().Find(v.City)
 	if err != nil {
 		return err
 	}
 	m, err := c.Member(siteName(v.Name))
 	if err != nil {
-		m = c.add(siteName(v.Name), v.Role().Joined(), v.Site, place)
+		m = c.add(siteName(v.Name), rollout.RoleOf(v).Joined(), v.Site, place)
 		m.setFollows(v.Master)
 	}
 	if err := c.admit(ctx, m); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%s has joined as a %s: %s, %s\n", m.Name, v.Role(), m.URL(), m.tokenFile())
+	fmt.Fprintf(w, "%s has joined as a %s: %s, %s\n", m.Name, rollout.RoleOf(v), m.URL(), m.tokenFile())
 	return nil
 }
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/planfile"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -62,10 +62,10 @@ func (c *Cluster) openOffice(ctx context.Context, city string) (*office, error) 
 		return nil, err
 	}
 	name, hash := "clients-"+o.site, auth.HashBearer(o.token)
-	if _, err := admin.Create(ctx, "right", httpapi.Fields{"role": name, "entity": "account", "read": "all", "create": "all"}, 0); err != nil {
+	if _, err := admin.Create(ctx, "right", api.Fields{"role": name, "entity": "account", "read": "all", "create": "all"}, 0); err != nil {
 		return nil, err
 	}
-	_, err = admin.Create(ctx, "connector", httpapi.Fields{"name": name, "roles": []string{name}, "site": o.site,
+	_, err = admin.Create(ctx, "connector", api.Fields{"name": name, "roles": []string{name}, "site": o.site,
 		"started": c.now().UTC(), "until": c.now().UTC().AddDate(0, 1, 0), "token_hash": hex.EncodeToString(hash[:])}, 0)
 	return o, err
 }

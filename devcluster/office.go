@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/wan"
 )
 
@@ -40,13 +40,13 @@ type office struct {
 
 // work makes an account and reads it back, again and again until ctx ends.
 func (o *office) work(ctx context.Context, name string, pause time.Duration) {
-	api := &httpapi.Client{BaseURL: o.desk.c.Masters()[0].URL(), Token: o.token, HTTP: o.desk.http,
-		Failover: &httpapi.Failover{Site: o.site, Key: name, Refresh: 3 * time.Second}}
+	cl := &client.Client{BaseURL: o.desk.c.Masters()[0].URL(), Token: o.token, HTTP: o.desk.http,
+		Failover: &client.Failover{Site: o.site, Key: name, Refresh: 3 * time.Second}}
 	every(ctx, pause, func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTime)
 		defer cancel()
 		var id crm.RecordID
-		made, err := api.Create(ctx, "account", httpapi.Fields{"name": rand.Text()}, 0)
+		made, err := cl.Create(ctx, "account", api.Fields{"name": rand.Text()}, 0)
 		if err == nil {
 			id, err = crm.ParseRecordID(made.Item.ID)
 		}
@@ -54,8 +54,8 @@ func (o *office) work(ctx context.Context, name string, pause time.Duration) {
 			return
 		}
 		began := time.Now()
-		_, _, err = api.Get(ctx, "account", id.String(), httpapi.Asked{})
-		o.count(err, func() { o.reads, o.at = append(o.reads, time.Since(began)), api.Failover.At() })
+		_, _, err = cl.Get(ctx, "account", id.String(), client.Asked{})
+		o.count(err, func() { o.reads, o.at = append(o.reads, time.Since(began)), cl.Failover.At() })
 	})
 }
 
@@ -81,7 +81,7 @@ func (o *office) probe(ctx context.Context) {
 func (o *office) probeLine(ctx context.Context, m *Member, node crm.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
-	rtts, err := (&httpapi.Client{BaseURL: m.URL(), HTTP: o.desk.http}).Echo(ctx)
+	rtts, err := (&client.Client{BaseURL: m.URL(), HTTP: o.desk.http}).Echo(ctx)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (o *office) probeLine(ctx context.Context, m *Member, node crm.NodeID) erro
 	if err != nil {
 		return err
 	}
-	return admin.RecordWan(ctx, o.site, []probe.Train{probe.NewTrain(uint32(node), rtts)})
+	return admin.RecordWan(ctx, o.site, []wan.Train{wan.NewTrain(uint32(node), rtts)})
 }
 
 // tally returns what the office knows itself, and the accounts that it has made.

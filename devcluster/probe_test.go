@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/wan"
@@ -81,7 +81,7 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 	})
 }
 
-func bytesOf(links []httpapi.WanLink, city string) (n int64) {
+func bytesOf(links []api.WanLink, city string) (n int64) {
 	for _, l := range links {
 		if strings.EqualFold(l.A, city) || strings.EqualFold(l.B, city) {
 			n += l.Bytes

@@ -15,8 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/placement"
 	"github.com/tradepost-crm/tradepost/planfile"
@@ -77,7 +78,7 @@ func (m *move) must(err error) {
 	}
 }
 
-func (m *move) admin() *httpapi.Client {
+func (m *move) admin() *client.Client {
 	leader, err := m.c.Leader(m.ctx)
 	m.must(err)
 	api, err := m.desk.To(leader)
@@ -103,7 +104,7 @@ func (m *move) plan(made time.Time) *planfile.Plan {
 	return p
 }
 
-var briefly = rollout.Options{Hold: 3 * time.Second}
+var briefly = api.RolloutOptions{Hold: 3 * time.Second}
 
 func (m *move) apply(p *planfile.Plan) error {
 	_, err := m.admin().ApplyPlan(m.ctx, p, briefly)
@@ -153,10 +154,10 @@ func (m *move) until(what string, is func(*rollout.State) bool) (s *rollout.Stat
 	return s
 }
 
-func isDone(s *rollout.State) bool { return s.State == rollout.Done }
+func isDone(s *rollout.State) bool { return s.State == api.RolloutDone }
 
 func isPaused(words string) func(*rollout.State) bool {
-	return func(s *rollout.State) bool { return s.State == rollout.Paused && strings.Contains(s.Reason, words) }
+	return func(s *rollout.State) bool { return s.State == api.RolloutPaused && strings.Contains(s.Reason, words) }
 }
 
 func isShifting(s *rollout.State) bool { return s.State.Active() && s.Plan.Steps[s.Done].Share == 50 }
@@ -242,7 +243,7 @@ func TestApply_LeaderKilled(t *testing.T) {
 		m.must(err)
 		m.must(killed.Start())
 		m.until("leader "+killed.Name+" killed and restarted", isDone)
-		_, err = m.admin().RollBack(m.ctx, rollout.Options{})
+		_, err = m.admin().RollBack(m.ctx, api.RolloutOptions{})
 		m.must(err)
 		m.until("rolled back", isDone)
 		m.finish()
@@ -257,17 +258,17 @@ func TestApply_CutSiteIsRolledBack(t *testing.T) {
 	}
 	playMove(t, 5*time.Second, func(m *move) {
 		plan := m.plan(time.Now())
-		_, err := m.admin().ApplyPlan(m.ctx, plan, rollout.Options{Hold: 10 * time.Second})
+		_, err := m.admin().ApplyPlan(m.ctx, plan, api.RolloutOptions{Hold: 10 * time.Second})
 		m.must(err)
 		m.until("shifting", isShifting)
 		m.must(m.c.Cut("tokyo"))
 		m.until("cut", isPaused("Tokyo is cut off"))
-		_, err = m.admin().RollBack(m.ctx, rollout.Options{})
+		_, err = m.admin().RollBack(m.ctx, api.RolloutOptions{})
 		m.must(err)
 		m.until("on the way back", isPaused("edits that nobody else has"))
 		m.must(m.c.Heal(""))
 		s := m.until("healed", isDone)
-		if moved := s.Cluster("", 0).Fleet(plan.Move.Hosts).Differences(plan.Move.From); len(moved) > 0 || s.History[0].State != rollout.RolledBack {
+		if moved := s.Cluster("", 0).Fleet(plan.Move.Hosts).Differences(plan.Move.From); len(moved) > 0 || s.History[0].State != api.RolloutRolledBack {
 			m.Errorf("after the rollback %v, history %+v", moved, s.History)
 		}
 		m.finish()

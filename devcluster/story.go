@@ -9,8 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // A Row is one line of the story's table.
@@ -114,7 +115,7 @@ func (s *story) row(held bool, what, measured, expected string) {
 }
 
 // client is how somebody in at's city uses the node to.
-func (s *story) client(at, to *Member) (*httpapi.Client, error) {
+func (s *story) client(at, to *Member) (*client.Client, error) {
 	if s.desks[at.Name] == nil {
 		s.desks[at.Name] = s.c.Desk(at)
 	}
@@ -122,10 +123,10 @@ func (s *story) client(at, to *Member) (*httpapi.Client, error) {
 }
 
 // own is how somebody uses the node of their own city.
-func (s *story) own(m *Member) (*httpapi.Client, error) { return s.client(m, m) }
+func (s *story) own(m *Member) (*client.Client, error) { return s.client(m, m) }
 
 // office is how head office works: at the master that leads.
-func (s *story) office(ctx context.Context) (*httpapi.Client, error) {
+func (s *story) office(ctx context.Context) (*client.Client, error) {
 	m, err := s.c.Leader(ctx)
 	if err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func (s *story) office(ctx context.Context) (*httpapi.Client, error) {
 }
 
 // decided is how long head office waits for an edit of its own.
-const decided = httpapi.Wait(20 * time.Second)
+const decided = client.Wait(20 * time.Second)
 
 // prepare makes the records that people will meet on: key accounts, which every
 // branch holds.
@@ -143,19 +144,19 @@ func (s *story) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	make := func(into *string, entity string, fields httpapi.Fields) {
+	make := func(into *string, entity string, fields api.Fields) {
 		if err != nil {
 			return
 		}
-		var made httpapi.Edited
+		var made client.Edited
 		if made, err = office.Create(ctx, entity, fields, decided); err == nil && made.Item != nil {
 			*into = made.Item.ID
 		}
 	}
-	make(&s.product, "product", httpapi.Fields{"code": "STORY-1", "name": "Brass sextant", "unit_price": euros(priceCents)})
-	make(&s.shared, "account", httpapi.Fields{"name": "Meridian Instruments", "territory": KeyAccounts, "phone": "+44 20 7946 0100"})
-	make(&s.doomed, "account", httpapi.Fields{"name": "Old Quay Traders", "territory": KeyAccounts})
-	make(&s.deal, "opportunity", httpapi.Fields{"name": "Meridian rollout", "account": s.shared, "stage": "Negotiation/Review"})
+	make(&s.product, "product", api.Fields{"code": "STORY-1", "name": "Brass sextant", "unit_price": euros(priceCents)})
+	make(&s.shared, "account", api.Fields{"name": "Meridian Instruments", "territory": KeyAccounts, "phone": "+44 20 7946 0100"})
+	make(&s.doomed, "account", api.Fields{"name": "Old Quay Traders", "territory": KeyAccounts})
+	make(&s.deal, "opportunity", api.Fields{"name": "Meridian rollout", "account": s.shared, "stage": "Negotiation/Review"})
 	if err != nil {
 		return err
 	}
@@ -181,16 +182,16 @@ func (s *story) cut(ctx context.Context) error {
 	if err := s.c.Cut(s.out.Name); err != nil {
 		return err
 	}
-	client, err := s.own(s.out)
+	conn, err := s.own(s.out)
 	if err != nil {
 		return err
 	}
 	soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	_, _, err = client.Get(soon, "account", s.shared, httpapi.Asked{Demand: crm.Demand{Level: crm.Leader}})
+	_, _, err = conn.Get(soon, "account", s.shared, client.Asked{Demand: crm.Demand{Level: crm.Leader}})
 	s.row(err != nil, s.out.Name+" is cut off: head office is out of reach", outcomeOf(err, "no answer from head office"), "no answer from head office")
 	start := time.Now()
-	_, _, err = client.Get(ctx, "account", s.shared, httpapi.Asked{})
+	_, _, err = conn.Get(ctx, "account", s.shared, client.Asked{})
 	s.row(err == nil, s.out.Name+" reads a record all the same", outcomeOf(err, "")+ms(time.Since(start)), "an answer from its own disk")
 	return nil
 }
@@ -226,14 +227,14 @@ func (s *story) crash(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	waiting = slices.DeleteFunc(waiting, func(e httpapi.OutboxEntry) bool { return e.Intent == "node.announce" }) // nobody has made it
+	waiting = slices.DeleteFunc(waiting, func(e api.OutboxEntry) bool { return e.Intent == "node.announce" }) // nobody has made it
 	s.row(sameSeqs(waiting, s.seqs), s.out.Name+" crashes, starts again, and has every edit",
 		fmt.Sprintf("%d edits, serving after %s", len(waiting), ms(took)), fmt.Sprintf("%d edits, still cut off", len(s.seqs)))
 	return s.figures(ctx, "after the crash")
 }
 
-func sameSeqs(waiting []httpapi.OutboxEntry, seqs []crm.Seq) bool {
-	return slices.EqualFunc(waiting, seqs, func(e httpapi.OutboxEntry, q crm.Seq) bool { return e.Seq == q })
+func sameSeqs(waiting []api.OutboxEntry, seqs []crm.Seq) bool {
+	return slices.EqualFunc(waiting, seqs, func(e api.OutboxEntry, q crm.Seq) bool { return e.Seq == q })
 }
 
 // killLeader is step 6.
@@ -255,12 +256,12 @@ func (s *story) killLeader(ctx context.Context) (err error) {
 		return err
 	}
 	s.row(!s.killed.Up(), "the Raft leader is killed; another master leads", "after "+ms(took), "another master, by itself")
-	client, err := s.own(s.second)
+	conn, err := s.own(s.second)
 	if err != nil {
 		return err
 	}
 	start = time.Now()
-	_, err = client.Patch(ctx, "account", s.shared, "", httpapi.Fields{"industry": "Optics"}, httpapi.Wait(30*time.Second))
+	_, err = conn.Patch(ctx, "account", s.shared, "", api.Fields{"industry": "Optics"}, client.Wait(30*time.Second))
 	s.row(err == nil, s.second.Name+" has an edit decided by the new leader", outcomeOf(err, "")+"after "+ms(time.Since(start)), "decided")
 	return nil
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // What the story's people write.
@@ -34,13 +34,13 @@ func (s *story) edits(ctx context.Context) error {
 		return err
 	}
 	w := &clerk{s: s, c: client}
-	w.patch(ctx, "account", s.shared, httpapi.Fields{"phone": phoneHere})
-	w.patch(ctx, "account", s.shared, httpapi.Fields{"website": website})
+	w.patch(ctx, "account", s.shared, api.Fields{"phone": phoneHere})
+	w.patch(ctx, "account", s.shared, api.Fields{"website": website})
 	w.order(ctx, s.shared, linesOfFirst)
 	w.note(ctx, s.shared)
-	w.patch(ctx, "opportunity", s.deal, httpapi.Fields{"stage": stageHere})
+	w.patch(ctx, "opportunity", s.deal, api.Fields{"stage": stageHere})
 	w.delete(ctx, "account", s.doomed)
-	s.mine = w.create(ctx, "account", httpapi.Fields{"name": "Harbour Lane Optics"})
+	s.mine = w.create(ctx, "account", api.Fields{"name": "Harbour Lane Optics"})
 	for i := 0; w.err == nil && len(s.seqs) < storyEdits; i++ {
 		switch i % 3 {
 		case 0:
@@ -48,7 +48,7 @@ func (s *story) edits(ctx context.Context) error {
 		case 1:
 			w.order(ctx, s.mine, 1)
 		case 2:
-			w.patch(ctx, "account", s.mine, httpapi.Fields{"description": fmt.Sprintf("Visited %d times", i)})
+			w.patch(ctx, "account", s.mine, api.Fields{"description": fmt.Sprintf("Visited %d times", i)})
 		}
 	}
 	if w.err != nil {
@@ -65,17 +65,17 @@ func (s *story) elsewhere(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := office.Patch(ctx, "account", s.shared, "", httpapi.Fields{"phone": phoneOffice, "description": descOffice}, decided); err != nil {
+	if _, err := office.Patch(ctx, "account", s.shared, "", api.Fields{"phone": phoneOffice, "description": descOffice}, decided); err != nil {
 		return err
 	}
-	if _, err := office.Patch(ctx, "opportunity", s.deal, "", httpapi.Fields{"stage": stageOffice}, decided); err != nil {
+	if _, err := office.Patch(ctx, "opportunity", s.deal, "", api.Fields{"stage": stageOffice}, decided); err != nil {
 		return err
 	}
 	second, err := s.own(s.second)
 	if err != nil {
 		return err
 	}
-	got, err := second.Patch(ctx, "account", s.doomed, "", httpapi.Fields{"description": "Wants to order again"}, decided)
+	got, err := second.Patch(ctx, "account", s.doomed, "", api.Fields{"description": "Wants to order again"}, decided)
 	s.row(err == nil && got.Saved == "everywhere", "head office and "+s.second.Name+" edit the same records meanwhile", "decided", "decided without "+s.out.Name)
 	return err
 }
@@ -83,14 +83,14 @@ func (s *story) elsewhere(ctx context.Context) error {
 // A clerk makes edits one after the other until one fails, and counts them.
 type clerk struct {
 	s    *story
-	c    *httpapi.Client
+	c    *client.Client
 	took []time.Duration
 	err  error
 }
 
 // saved counts an edit that was asked for at start. Everything else than "saved
 // here" is a failure: nobody can have decided it.
-func (w *clerk) saved(start time.Time, got httpapi.Written, err error) bool {
+func (w *clerk) saved(start time.Time, got api.Written, err error) bool {
 	switch {
 	case w.err != nil:
 	case err != nil:
@@ -104,7 +104,7 @@ func (w *clerk) saved(start time.Time, got httpapi.Written, err error) bool {
 	return w.err == nil
 }
 
-func (w *clerk) patch(ctx context.Context, entity, id string, fields httpapi.Fields) {
+func (w *clerk) patch(ctx context.Context, entity, id string, fields api.Fields) {
 	if w.err != nil {
 		return
 	}
@@ -122,7 +122,7 @@ func (w *clerk) delete(ctx context.Context, entity, id string) {
 	w.saved(start, got.Written, err)
 }
 
-func (w *clerk) create(ctx context.Context, entity string, fields httpapi.Fields) (id string) {
+func (w *clerk) create(ctx context.Context, entity string, fields api.Fields) (id string) {
 	if w.err != nil {
 		return ""
 	}
@@ -136,7 +136,7 @@ func (w *clerk) create(ctx context.Context, entity string, fields httpapi.Fields
 
 func (w *clerk) note(ctx context.Context, account string) {
 	w.s.tally.notes++
-	w.create(ctx, "activity", httpapi.Fields{"kind": "note", "subject": fmt.Sprintf("%s call %d", rareWord, w.s.tally.notes), "at": noteInstant, "account": account})
+	w.create(ctx, "activity", api.Fields{"kind": "note", "subject": fmt.Sprintf("%s call %d", rareWord, w.s.tally.notes), "at": noteInstant, "account": account})
 }
 
 // order makes an order with its lines in one Mutation.
@@ -156,7 +156,7 @@ func (w *clerk) order(ctx context.Context, account string, lines int) {
 		w.s.tally.cents += int64(i+2) * priceCents
 	}
 	start := time.Now()
-	got, err := w.c.Mutate(ctx, httpapi.MutationText{Intent: "order.create", Ops: ops}, 0)
+	got, err := w.c.Mutate(ctx, api.MutationText{Intent: "order.create", Ops: ops}, 0)
 	w.saved(start, got.Written, err)
 }
 
@@ -165,19 +165,19 @@ func (s *story) offline(ctx context.Context) error { return s.figures(ctx, "whil
 
 // figures compares what the branch shows with what its people did.
 func (s *story) figures(ctx context.Context, when string) error {
-	client, err := s.own(s.out)
+	conn, err := s.own(s.out)
 	if err != nil {
 		return err
 	}
-	page, f, err := client.Page(ctx, "activity", httpapi.Query{Filter: fmt.Sprintf(`subject.startsWith("%s")`, rareWord), Limit: 500})
+	page, f, err := conn.Page(ctx, "activity", client.Query{Filter: fmt.Sprintf(`subject.startsWith("%s")`, rareWord), Limit: 500})
 	if err != nil {
 		return err
 	}
-	hits, err := client.Search(ctx, rareWord, []string{"activity"}, 100)
+	hits, err := conn.Search(ctx, rareWord, []string{"activity"}, 100)
 	if err != nil {
 		return err
 	}
-	report, _, err := client.Report(ctx, api.Summary{
+	report, _, err := conn.Report(ctx, api.Summary{
 		Entity: "order_line", Measure: "count as lines, sum(quantity*unit_price) as revenue",
 		Filter: fmt.Sprintf("order.region == %q", storyRegion),
 	})
@@ -195,7 +195,7 @@ func (s *story) figures(ctx context.Context, when string) error {
 
 // cell returns a figure of a report's only row, without its currency and
 // without zeros at the end of its decimals beyond two.
-func cell(r httpapi.ReportText, column string) string {
+func cell(r api.ReportText, column string) string {
 	for i, c := range r.Columns {
 		if c.Name == column && len(r.Rows) == 1 {
 			return figure(r.Rows[0][i])

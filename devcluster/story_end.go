@@ -6,8 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // drain is step 8.
@@ -63,11 +64,11 @@ func (s *story) outcomes(ctx context.Context) error {
 func (s *story) show(ctx context.Context, entity, id, field string) (string, error) {
 	var seen []string
 	for _, m := range s.c.Members() {
-		client, err := s.own(m)
+		conn, err := s.own(m)
 		if err != nil {
 			return "", err
 		}
-		it, _, err := client.Get(ctx, entity, id, httpapi.Asked{})
+		it, _, err := conn.Get(ctx, entity, id, client.Asked{})
 		text := it.Text(field)
 		if crm.CodeOf(err) == crm.CodeDeleted {
 			text, err = "deleted", nil
@@ -122,17 +123,17 @@ func (s *story) attention(ctx context.Context) error {
 }
 
 // item returns the only item of the record and kind at the cut-off branch.
-func (s *story) item(ctx context.Context, record, kind, status string) (httpapi.Attention, error) {
-	client, err := s.own(s.out)
+func (s *story) item(ctx context.Context, record, kind, status string) (api.Attention, error) {
+	conn, err := s.own(s.out)
 	if err != nil {
-		return httpapi.Attention{}, err
+		return api.Attention{}, err
 	}
-	list, err := client.Attention(ctx, httpapi.Watch{Record: record, Kind: kind, Status: status})
+	list, err := conn.Attention(ctx, client.Watch{Record: record, Kind: kind, Status: status})
 	if err != nil {
-		return httpapi.Attention{}, err
+		return api.Attention{}, err
 	}
 	if len(list.Items) != 1 {
-		return httpapi.Attention{}, fmt.Errorf("the attention list has %d %s items of kind %s about %s, and 1 was expected", len(list.Items), status, kind, record)
+		return api.Attention{}, fmt.Errorf("the attention list has %d %s items of kind %s about %s, and 1 was expected", len(list.Items), status, kind, record)
 	}
 	return list.Items[0], nil
 }

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // How often a read is repeated for a median.
@@ -22,24 +22,24 @@ const (
 // A read is something that people look at all day.
 type read struct {
 	what string
-	do   func(context.Context, *httpapi.Client) error
+	do   func(context.Context, *client.Client) error
 }
 
 func (s *story) kinds() []read {
 	return []read{
-		{"a record", func(ctx context.Context, c *httpapi.Client) error {
-			_, _, err := c.Get(ctx, "account", s.shared, httpapi.Asked{})
+		{"a record", func(ctx context.Context, c *client.Client) error {
+			_, _, err := c.Get(ctx, "account", s.shared, client.Asked{})
 			return err
 		}},
-		{"a list of 50", func(ctx context.Context, c *httpapi.Client) error {
-			_, _, err := c.Page(ctx, "order", httpapi.Query{Filter: `status == "invoiced"`, Sort: "-order_date", Limit: 50})
+		{"a list of 50", func(ctx context.Context, c *client.Client) error {
+			_, _, err := c.Page(ctx, "order", client.Query{Filter: `status == "invoiced"`, Sort: "-order_date", Limit: 50})
 			return err
 		}},
-		{"a search", func(ctx context.Context, c *httpapi.Client) error {
+		{"a search", func(ctx context.Context, c *client.Client) error {
 			_, err := c.Search(ctx, "meridian", nil, 20)
 			return err
 		}},
-		{"a report", func(ctx context.Context, c *httpapi.Client) error {
+		{"a report", func(ctx context.Context, c *client.Client) error {
 			_, _, err := c.Report(ctx, api.Summary{Entity: "order", Group: "status", Measure: "count"})
 			return err
 		}},
@@ -94,7 +94,7 @@ func (s *story) compareReads(ctx context.Context, b, leader *Member, there []tim
 
 // medians returns the median latency of each kind of read, after one that opens
 // the connection.
-func (s *story) medians(ctx context.Context, c *httpapi.Client, times int) ([]time.Duration, error) {
+func (s *story) medians(ctx context.Context, c *client.Client, times int) ([]time.Duration, error) {
 	var out []time.Duration
 	for _, k := range s.kinds() {
 		var took []time.Duration
@@ -143,16 +143,16 @@ func (s *story) visible(ctx context.Context, leader *Member) error {
 }
 
 // travel returns the time from asking for an edit until the third branch shows it.
-func (s *story) travel(ctx context.Context, client *httpapi.Client, id crm.RecordID, text string) (time.Duration, error) {
-	api, err := s.third.API()
+func (s *story) travel(ctx context.Context, conn *client.Client, id crm.RecordID, text string) (time.Duration, error) {
+	third, err := s.third.API()
 	if err != nil {
 		return 0, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	changes := api.Subscribe(ctx)
+	changes := third.Subscribe(ctx)
 	start := time.Now()
-	if _, err := client.Patch(ctx, "account", s.shared, "", httpapi.Fields{"description": text}, 0); err != nil {
+	if _, err := conn.Patch(ctx, "account", s.shared, "", api.Fields{"description": text}, 0); err != nil {
 		return 0, err
 	}
 	for change := range changes {

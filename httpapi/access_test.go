@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -125,7 +126,7 @@ func (m *matrix) do(t *testing.T, actor, method, path, body string, want int) st
 // field, where the business allows that.
 func (m *matrix) fill(t *testing.T, e *crm.Entity, owner string) {
 	t.Helper()
-	first := Fields{"owner": owner}
+	first := api.Fields{"owner": owner}
 	var rest []*marked
 	for _, f := range e.Fields {
 		v := m.valueOf(e, f)
@@ -142,7 +143,7 @@ func (m *matrix) fill(t *testing.T, e *crm.Entity, owner string) {
 	}
 	body, err := json.Marshal(first)
 	must(t, err)
-	var made Written
+	var made api.Written
 	must(t, json.Unmarshal([]byte(m.do(t, "system", "POST", "/api/v1/"+e.Name, string(body), 201)), &made))
 	var record struct{ ID string }
 	must(t, json.Unmarshal(made.Record, &record))
@@ -150,7 +151,7 @@ func (m *matrix) fill(t *testing.T, e *crm.Entity, owner string) {
 	must(t, err)
 	m.ids[e.Name] = id
 	for _, v := range rest {
-		body, err := json.Marshal(Fields{v.field.Name: v.value})
+		body, err := json.Marshal(api.Fields{v.field.Name: v.value})
 		must(t, err)
 		status, answer := m.ask("system", "PATCH", m.path(e), string(body))
 		if v.later = true; status == http.StatusOK && v.mark != "" && strings.Contains(answer, v.mark) {
@@ -349,7 +350,7 @@ func (m *matrix) look(role, channel, method, path, body string) (int, string) {
 func (m *matrix) run(roles ...string) {
 	for _, role := range roles {
 		_, schema := m.look(role, "schema", "GET", "/api/v1/schema", "")
-		var text SchemaText
+		var text api.SchemaText
 		json.Unmarshal([]byte(schema), &text)
 		for _, path := range []string{"/openapi.json", "/api/v1/bin", "/api/v1/duplicates?entity=account", "/api/v1/duplicates?entity=contact", "/api/v1/agenda", "/api/v1/views", "/api/v1/favourites", "/api/v1/outbox",
 			m.path(m.schema.Entity("account")) + "/overview", m.path(m.schema.Entity("contact")) + "/overview", m.path(m.schema.Entity("lead")) + "/likenesses", "/api/v1/merge", "/api/v1/attention", "/api/v1/right", "/api/v1/field?limit=1000"} {
@@ -366,13 +367,13 @@ func (m *matrix) run(roles ...string) {
 					m.found = append(m.found, fmt.Sprintf("export of %s by %s: %d", e.Name, role, status))
 				}
 			}
-			i := slices.IndexFunc(text.Entities, func(t EntityText) bool { return t.Name == e.Name })
+			i := slices.IndexFunc(text.Entities, func(t api.EntityText) bool { return t.Name == e.Name })
 			for _, v := range m.fields {
 				if v.entity != e {
 					continue
 				}
 				reads := m.may(role, v, crm.RightRead)
-				m.agree(role, "schema", v, i >= 0 && slices.ContainsFunc(text.Entities[i].Fields, func(f FieldText) bool { return f.Name == v.field.Name }), m.knows(role, v))
+				m.agree(role, "schema", v, i >= 0 && slices.ContainsFunc(text.Entities[i].Fields, func(f api.FieldText) bool { return f.Name == v.field.Name }), m.knows(role, v))
 				for channel, answer := range whole {
 					if channel == "history" && !v.later {
 						continue
@@ -417,7 +418,7 @@ func (m *matrix) each(role string, v *marked, reads bool) {
 	}
 	ask("bin", "/api/v1/bin", url.Values{"entity": {e.Name}, "filter": {f.Name + " != null"}}, "")
 	if !f.Immut {
-		status, _ := m.look(role, "edit", "PATCH", m.path(e), string(raw(Fields{f.Name: v.value})))
+		status, _ := m.look(role, "edit", "PATCH", m.path(e), string(raw(api.Fields{f.Name: v.value})))
 		m.agree(role, "edit", v, status == http.StatusOK, m.may(role, v, crm.RightEdit))
 	}
 }
@@ -481,7 +482,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 	}
 	m := newRightsSite(t, rights...)
 	made := func(entity, fields string) string {
-		var w Written
+		var w api.Written
 		must(t, json.Unmarshal([]byte(m.do(t, "system", "POST", "/api/v1/"+entity, fields, 201)), &w))
 		var r struct{ ID string }
 		must(t, json.Unmarshal(w.Record, &r))
@@ -573,7 +574,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 func TestRights_Customer(t *testing.T) {
 	m := newRightsSite(t)
 	made := func(actor, entity, fields string) string {
-		var w Written
+		var w api.Written
 		must(t, json.Unmarshal([]byte(m.do(t, actor, "POST", "/api/v1/"+entity, fields, 201)), &w))
 		var r struct{ ID string }
 		must(t, json.Unmarshal(w.Record, &r))

@@ -2,9 +2,9 @@ package httpapi
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/store"
@@ -42,14 +42,6 @@ func (s *Server) givePassword(w http.ResponseWriter, r *http.Request, caller Cal
 	return nil
 }
 
-// An Invitation lets somebody in once. It was sent to an e-mail address, or else Path is the page of any
-// node where it is used: a secret.
-type Invitation struct {
-	Path   string    `json:"path,omitempty"`
-	SentTo string    `json:"sent_to,omitempty"`
-	Until  time.Time `json:"until"`
-}
-
 // invite answers POST /api/v1/user/{id}/invitation.
 func (s *Server) invite(w http.ResponseWriter, r *http.Request, caller Caller) error {
 	id, to, err := s.personIn(r, caller.Actor, "user")
@@ -69,7 +61,7 @@ func (s *Server) invite(w http.ResponseWriter, r *http.Request, caller Caller) e
 	if err != nil {
 		return err
 	}
-	out := Invitation{Path: "/signin#invitation=" + secret, Until: until}
+	out := api.Invitation{Path: "/signin#invitation=" + secret, Until: until}
 	if byMail {
 		if err := s.post(r.Context(), mail.Invitation, to, out.Path); err != nil {
 			return err

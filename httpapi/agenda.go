@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
@@ -21,17 +22,10 @@ const (
 	maxAgenda     = 200 // of each of the duties: late ones, and as many others
 )
 
-// A Duty is something that is to be done by some time.
-type Duty struct {
-	What    string `json:"what"` // task, reminder, answer or solve
-	By      string `json:"by"`   // a date of a task, else RFC 3339 in the time zone of whom it is for
-	Late    bool   `json:"late"`
-	Entity  string `json:"entity"`
-	ID      string `json:"id"`
-	Title   string `json:"title"`
-	Account string `json:"account,omitempty"` // its title
-
-	at time.Time // that By stands for, in the time zone of whom it is for
+// A dueDuty is a Duty with the instant by which it is sorted.
+type dueDuty struct {
+	api.Duty
+	at time.Time // that By stands for, in the user's time zone
 }
 
 // duties are the lists that an agenda is made of: what is open, and by when.
@@ -55,7 +49,7 @@ func (s *Server) agenda(w http.ResponseWriter, r *http.Request, caller Caller) e
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "agenda", func(rd *store.Reader, p *page) (int, error) {
-		a := agenda{rd: rd, now: s.now(), days: cmp.Or(days, agendaDays), zone: time.UTC, out: []Duty{}}
+		a := agenda{rd: rd, now: s.now(), days: cmp.Or(days, agendaDays), zone: time.UTC, out: []dueDuty{}}
 		if err := a.of(q.text("user"), q.text("queue")); err != nil {
 			return 0, err
 		}
@@ -64,8 +58,8 @@ func (s *Server) agenda(w http.ResponseWriter, r *http.Request, caller Caller) e
 				return a.scanned, err
 			}
 		}
-		slices.SortStableFunc(a.out, func(x, y Duty) int { return x.at.Compare(y.at) })
-		return a.scanned, p.marshal(Items[Duty]{Items: a.out})
+		slices.SortStableFunc(a.out, func(x, y dueDuty) int { return x.at.Compare(y.at) })
+		return a.scanned, p.marshal(api.Items[dueDuty]{Items: a.out})
 	})
 }
 
@@ -75,7 +69,7 @@ type agenda struct {
 	days    int
 	zone    *time.Location
 	whose   []string // conditions
-	out     []Duty
+	out     []dueDuty
 	scanned int
 }
 
@@ -163,7 +157,7 @@ func (a *agenda) list(what string, e *crm.Entity, by, where, sort string) error 
 			return err
 		}
 		v := rec.Value(e.Field(by).ID)
-		d := Duty{What: what, By: v.Time().In(a.zone).Format(time.RFC3339), Entity: e.Name, ID: rec.ID.String(), Title: e.TitleOf(rec), Account: account, at: v.Time()}
+		d := dueDuty{api.Duty{What: what, By: v.Time().In(a.zone).Format(time.RFC3339), Entity: e.Name, ID: rec.ID.String(), Title: e.TitleOf(rec), Account: account}, v.Time()}
 		if v.Kind() == crm.Date { // by the end of that day where the user is
 			y, m, day := v.Time().Date()
 			d.By, d.at = v.String(), time.Date(y, m, day+1, 0, 0, 0, 0, a.zone)

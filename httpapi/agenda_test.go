@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -13,26 +15,26 @@ import (
 // It is noon of Saturday, 2026-11-21, in London, and 21:00 in Tokyo.
 func TestAgenda(t *testing.T) {
 	s := newSite(t, nil)
-	office := s.mustCreate(t, "calendar", Fields{"name": "London", "hours": "Mon-Fri 09:00-17:00", "time_zone": "Europe/London"}).Item.ID
-	s.mustCreate(t, "service_level", Fields{"code": "standard", "calendar": office, "respond_minutes": 120, "resolve_minutes": 480 * 10})
-	s.mustCreate(t, "service_level", Fields{"code": "urgent", "respond_minutes": 0, "resolve_minutes": 60})
-	support := s.mustCreate(t, "queue", Fields{"name": "Support"}).Item.ID
-	ana := s.mustCreate(t, "user", Fields{"name": "Ana", "email": "ana@example.com", "time_zone": "Asia/Tokyo"}).Item.ID
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	task := func(subject, due string, more Fields) {
-		f := Fields{"kind": "task", "subject": subject, "at": "2026-11-01T00:00:00Z", "due_date": due, "account": acme}
+	office := s.mustCreate(t, "calendar", api.Fields{"name": "London", "hours": "Mon-Fri 09:00-17:00", "time_zone": "Europe/London"}).Item.ID
+	s.mustCreate(t, "service_level", api.Fields{"code": "standard", "calendar": office, "respond_minutes": 120, "resolve_minutes": 480 * 10})
+	s.mustCreate(t, "service_level", api.Fields{"code": "urgent", "respond_minutes": 0, "resolve_minutes": 60})
+	support := s.mustCreate(t, "queue", api.Fields{"name": "Support"}).Item.ID
+	ana := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "time_zone": "Asia/Tokyo"}).Item.ID
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	task := func(subject, due string, more api.Fields) {
+		f := api.Fields{"kind": "task", "subject": subject, "at": "2026-11-01T00:00:00Z", "due_date": due, "account": acme}
 		for k, v := range more {
 			f[k] = v
 		}
 		s.mustCreate(t, "activity", f)
 	}
-	task("Send papers", "2026-11-20", Fields{"owner": ana})
-	task("Call back", "2026-11-21", Fields{"owner": ana, "remind_at": "2026-11-21T11:00:00Z"})
-	task("Next year", "2027-11-21", Fields{"owner": ana})
-	task("Done", "2026-11-19", Fields{"owner": ana, "done": true})
-	task("Sort letters", "2026-11-23", Fields{"queue": support})
-	s.mustCreate(t, "case", Fields{"subject": "Torn", "number": "C-1", "queue": support})
-	s.mustCreate(t, "case", Fields{"subject": "Burst", "number": "C-2", "owner": ana, "priority": "urgent"})
+	task("Send papers", "2026-11-20", api.Fields{"owner": ana})
+	task("Call back", "2026-11-21", api.Fields{"owner": ana, "remind_at": "2026-11-21T11:00:00Z"})
+	task("Next year", "2027-11-21", api.Fields{"owner": ana})
+	task("Done", "2026-11-19", api.Fields{"owner": ana, "done": true})
+	task("Sort letters", "2026-11-23", api.Fields{"queue": support})
+	s.mustCreate(t, "case", api.Fields{"subject": "Torn", "number": "C-1", "queue": support})
+	s.mustCreate(t, "case", api.Fields{"subject": "Burst", "number": "C-2", "owner": ana, "priority": "urgent"})
 
 	for _, c := range []struct {
 		user, queue string
@@ -62,10 +64,10 @@ func TestAgenda(t *testing.T) {
 	if _, err := s.client.Agenda(t.Context(), "bob@example.com", "", 0); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("an unknown user: %v", err)
 	}
-	if item, _, err := s.client.Get(t.Context(), "user", ana, Asked{}); err != nil || item.Text("clock_changes") != "+09:00" {
+	if item, _, err := s.client.Get(t.Context(), "user", ana, client.Asked{}); err != nil || item.Text("clock_changes") != "+09:00" {
 		t.Errorf("how the clocks change where Ana is: %q, %v", item.Text("clock_changes"), err)
 	}
-	if _, err := s.client.Create(t.Context(), "calendar", Fields{"name": "Mars", "time_zone": "Mars/Phobos"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := s.client.Create(t.Context(), "calendar", api.Fields{"name": "Mars", "time_zone": "Mars/Phobos"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("an unknown time zone: %v", err)
 	}
 }
@@ -79,7 +81,7 @@ func TestAgenda_ShowsTodayWhateverIsLate(t *testing.T) {
 			n = maxAgenda + 1
 		}
 		for range n {
-			s.mustCreate(t, "activity", Fields{"kind": "task", "subject": subject, "at": "2025-01-01T00:00:00Z", "due_date": day})
+			s.mustCreate(t, "activity", api.Fields{"kind": "task", "subject": subject, "at": "2025-01-01T00:00:00Z", "due_date": day})
 		}
 	}
 	found, err := s.client.Agenda(t.Context(), "", "", 0)

@@ -4,14 +4,9 @@ import (
 	"net/http"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// An Annex is what the page of any record shows beside its fields.
-type Annex struct {
-	Files     []FileText  `json:"files"`     // the last one first
-	Attention []Attention `json:"attention"` // the first page of what is open, the newest first
-}
 
 // annex answers GET /api/v1/{entity}/{id}/annex.
 func (s *Server) annex(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -32,6 +27,6 @@ func (s *Server) annex(w http.ResponseWriter, r *http.Request, caller Caller) er
 		if err != nil {
 			return 1, err
 		}
-		return 1 + len(files) + scanned, p.marshal(Annex{files, open.Items})
+		return 1 + len(files) + scanned, p.marshal(api.Annex{Files: files, Attention: open.Items})
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // Fixed records of the scenarios.
@@ -79,7 +81,7 @@ func (s *site) send(t *testing.T, sc scenario) (*http.Response, string) {
 
 func checkProblem(t *testing.T, resp *http.Response, body, code string) {
 	t.Helper()
-	var p Problem
+	var p api.Problem
 	if err := json.Unmarshal([]byte(body), &p); err != nil {
 		t.Fatalf("not a problem: %v\n%s", err, body)
 	}
@@ -97,9 +99,9 @@ func TestRecords(t *testing.T) {
 	for _, sc := range []scenario{
 		{name: "create", method: "POST", path: "/api/v1/account", body: `{"id":"` + acme + `","name":"Häusler <b>&\u2028","tags":["red","blue"],"annual_revenue":{"amount":"12.50","currency":"EUR"},"billing_address":{"city":"Köln"},"number_of_employees":7,"website":null}`,
 			status: 201, want: []string{`{"saved":"everywhere","node":3,`, `"outcome":{"kind":"accepted"`, `"record":{"id":"` + acme + `","entity":"account","token":"`, `"tags":["blue","red"]`, `"created_by":"ana"`, `\u003cb\u003e`},
-			wantHeader: map[string]string{"Location": one, "ETag": "", headerMark: "", "Tradepost-Saved": "everywhere"}},
+			wantHeader: map[string]string{"Location": one, "ETag": "", api.HeaderMark: "", "Tradepost-Saved": "everywhere"}},
 		{name: "get", method: "GET", path: one, status: 200, want: []string{`"name":"Häusler `, `"annual_revenue":{"amount":"12.50","currency":"EUR"}`, `"billing_address":{"city":"Köln"}`, `"number_of_employees":7`, `"updated_by":"ana"`}, notWant: []string{"website"},
-			wantHeader: map[string]string{headerMark: "", headerAsOf: "", headerStaleness: "0.250", headerPending: "0", headerConnected: "true", "Content-Type": "application/json"}},
+			wantHeader: map[string]string{api.HeaderMark: "", api.HeaderAsOf: "", api.HeaderStaleness: "0.250", api.HeaderPending: "0", api.HeaderConnected: "true", "Content-Type": "application/json"}},
 		{name: "get fields", method: "GET", path: one + "?fields=number_of_employees,website", status: 200, want: []string{`"number_of_employees":7,"website":null}`}, notWant: []string{`"name"`}},
 		{name: "get unknown field", method: "GET", path: one + "?fields=nmae", status: 400, code: "unknown_field", want: []string{`did you mean \"name\"`}},
 		{name: "get unknown parameter", method: "GET", path: one + "?feilds=name", status: 400, code: "invalid", want: []string{`did you mean \"fields\"`}},
@@ -144,22 +146,22 @@ func TestRecords(t *testing.T) {
 
 func TestConditionalGet(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	path := "/api/v1/account/" + made.Item.ID
 	tag := `"` + made.Item.Token + `"`
-	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": tag}, status: 304, wantHeader: map[string]string{"ETag": tag, headerMark: ""}})
+	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": tag}, status: 304, wantHeader: map[string]string{"ETag": tag, api.HeaderMark: ""}})
 	s.run(t, scenario{name: "changed", method: "GET", path: path, header: map[string]string{"If-None-Match": `"10-1"`}, status: 200, wantHeader: map[string]string{"ETag": tag}})
 	s.run(t, scenario{name: "expanded has no tag", method: "GET", path: path + "?expand=owner", header: map[string]string{"If-None-Match": tag}, status: 200})
 }
 
 func TestList(t *testing.T) {
 	s := newSite(t, nil)
-	owner := s.mustCreate(t, "user", Fields{"name": "Ana Reis", "email": "ana@example.com"})
+	owner := s.mustCreate(t, "user", api.Fields{"name": "Ana Reis", "email": "ana@example.com"})
 	for i := range 7 {
-		s.mustCreate(t, "account", Fields{"name": fmt.Sprintf("Account %d", i), "number_of_employees": i, "owner": owner.Item.ID, "tags": []string{"t"}})
+		s.mustCreate(t, "account", api.Fields{"name": fmt.Sprintf("Account %d", i), "number_of_employees": i, "owner": owner.Item.ID, "tags": []string{"t"}})
 	}
 	for _, sc := range []scenario{
-		{name: "all", method: "GET", path: "/api/v1/account", status: 200, want: []string{`{"items":[{"id":"`, `"count":7}`}, notWant: []string{`"next"`}, wantHeader: map[string]string{headerMark: ""}},
+		{name: "all", method: "GET", path: "/api/v1/account", status: 200, want: []string{`{"items":[{"id":"`, `"count":7}`}, notWant: []string{`"next"`}, wantHeader: map[string]string{api.HeaderMark: ""}},
 		{name: "filtered", method: "GET", path: "/api/v1/account?filter=number_of_employees+%3E+4&sort=-name&fields=name", status: 200, want: []string{`"name":"Account 6"},{"id":`, `"name":"Account 5"}],"count":2}`}},
 		{name: "first page", method: "GET", path: "/api/v1/account?limit=3&sort=name", status: 200, want: []string{`"next":"`, `"count":7`}},
 		{name: "filtered page has no count", method: "GET", path: "/api/v1/account?limit=3&filter=number_of_employees+%3E+1", status: 200, want: []string{`"next":"`}, notWant: []string{`"count"`}},
@@ -212,7 +214,7 @@ func TestBodies(t *testing.T) {
 	post("control", `{"name":"a\u0000b"}`, 400, "invalid")
 	post("too deep", `{"name":`+strings.Repeat("[", 20)+strings.Repeat("]", 20)+`}`, 400, "invalid")
 	post("much too deep", `{"name":`+strings.Repeat("[", 200_000)+strings.Repeat("]", 200_000)+`}`, 400, "invalid")
-	post("too large", `{"name":"`+strings.Repeat("a", MaxBody)+`"}`, 413, "too_large")
+	post("too large", `{"name":"`+strings.Repeat("a", api.MaxBody)+`"}`, 413, "too_large")
 	post("value too large", `{"name":"`+strings.Repeat("a", 300)+`"}`, 413, "too_large")
 	post("mutation too large", `{"name":"a","description":"`+strings.Repeat("a", 32<<10)+`","legal_name":"`+strings.Repeat("b", 32<<10)+`"}`, 413, "too_large")
 	s.run(t, scenario{name: "not JSON by its type", method: "POST", path: "/api/v1/account", header: map[string]string{"Content-Type": "text/csv"}, body: "name\nA", status: 415, code: "unsupported_media_type"})
@@ -237,8 +239,8 @@ func TestAccess(t *testing.T) {
 		{name: "trailing slash", method: "GET", path: account + "/", status: 404, code: "not_found"},
 		{name: "no method", method: "PUT", path: account, status: 405, code: "method_not_allowed", wantHeader: map[string]string{"Allow": "GET, POST"}},
 		{name: "no method either", method: "DELETE", path: "/api/v1/status", status: 405, code: "method_not_allowed"},
-		{name: "own request id", method: "GET", path: account, header: map[string]string{headerRequestID: "abc-1.2"}, status: 200, wantHeader: map[string]string{headerRequestID: "abc-1.2"}},
-		{name: "unfit request id", method: "GET", path: account, header: map[string]string{headerRequestID: "a b"}, status: 200, wantHeader: map[string]string{headerRequestID: ""}, notWant: []string{"a b"}},
+		{name: "own request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "abc-1.2"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: "abc-1.2"}},
+		{name: "unfit request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "a b"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: ""}, notWant: []string{"a b"}},
 	} {
 		s.run(t, sc)
 	}

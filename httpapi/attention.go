@@ -8,58 +8,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// An Attention is an edit that a person must see: a conflict, of which Lost is
-// the value that lost, or a parked or rejected edit, of which Lost is the value
-// that waits. Ops are there instead where the edit was refused whole.
-type Attention struct {
-	ID         string       `json:"id"`
-	Token      string       `json:"token"`
-	Kind       string       `json:"kind"`   // conflict, parked, rejected or duplicate
-	Status     string       `json:"status"` // open, resolved or dismissed
-	CreatedAt  time.Time    `json:"created_at"`
-	Message    string       `json:"message"`
-	Code       crm.Code     `json:"code,omitempty"`
-	Entity     string       `json:"entity,omitempty"`
-	Record     string       `json:"record,omitempty"` // id of the record it is about
-	Title      string       `json:"title,omitempty"`  // what people call that record, if it is held here
-	Field      string       `json:"field,omitempty"`
-	Label      string       `json:"label,omitempty"` // what people call the field
-	Kept       *crm.Side    `json:"kept,omitempty"`
-	Lost       *crm.Side    `json:"lost,omitempty"`
-	Base       *crm.Side    `json:"base,omitempty"`
-	Ops        []crm.OpText `json:"ops,omitempty"`
-	Intent     string       `json:"intent,omitempty"`
-	Actor      string       `json:"actor,omitempty"` // whose edit lost or waits
-	Node       crm.NodeID   `json:"node,omitempty"`
-	Seq        crm.Seq      `json:"seq,omitempty"`
-	Account    string       `json:"account,omitempty"`
-	Under      string       `json:"under,omitempty"` // the rejection this one depends on
-	Resolution string       `json:"resolution,omitempty"`
-	Rule       *BrokenRule  `json:"rule,omitempty"`  // that the edit breaks
-	Takes      []string     `json:"takes,omitempty"` // what resolve may take
-}
-
-// A BrokenRule names the rule that kept an edit from standing. A rule whose version is
-// above Known was not known where the edit was made.
-type BrokenRule struct {
-	Name    string  `json:"name"`
-	Version crm.Rev `json:"version"`       // when it was changed last
-	Known   crm.Rev `json:"known_version"` // of the rules that the author's node had
-}
-
-// Attentions is a page of the attention list.
-type Attentions struct {
-	Items []Attention `json:"items"`
-	Next  string      `json:"next,omitempty"`
-}
 
 // listAttention answers GET /api/v1/attention?status=&kind=&record=&limit=&cursor=,
 // newest first; without a status the open ones, with status=all everything.
@@ -78,22 +33,22 @@ func (s *Server) listAttention(w http.ResponseWriter, r *http.Request, caller Ca
 }
 
 // attentions returns a page of the attention list, and how many records were looked at for it.
-func attentions(rd *store.Reader, q params) (Attentions, int, error) {
+func attentions(rd *store.Reader, q params) (api.Attentions, int, error) {
 	l, err := attentionList(rd.Schema(), q)
 	if err != nil {
-		return Attentions{}, 0, err
+		return api.Attentions{}, 0, err
 	}
 	found, err := rd.List(l)
 	if err != nil {
-		return Attentions{}, 0, err
+		return api.Attentions{}, 0, err
 	}
-	out := Attentions{Items: []Attention{}, Next: found.Next}
+	out := api.Attentions{Items: []api.Attention{}, Next: found.Next}
 	for _, rec := range found.Records {
 		a, err := attentionOf(rd, rec)
 		if err != nil {
-			return Attentions{}, 0, err
+			return api.Attentions{}, 0, err
 		}
-		a.hide()
+		hideAttention(&a)
 		out.Items = append(out.Items, a)
 	}
 	return out, found.Scanned, nil
@@ -152,14 +107,14 @@ func (s *Server) getAttention(w http.ResponseWriter, r *http.Request, caller Cal
 		if err != nil {
 			return 1, err
 		}
-		a.hide()
+		hideAttention(&a)
 		p.etag = rd.Token(rec).AppendTo(p.etag)
 		return 1, p.marshal(a)
 	})
 }
 
-// hide leaves of sealed values only that they are there. The record has them, for whoever resolves it.
-func (a *Attention) hide() {
+// hideAttention leaves of sealed values only that they are there. The record has them, for whoever resolves it.
+func hideAttention(a *api.Attention) {
 	for _, side := range []*crm.Side{a.Kept, a.Lost, a.Base} {
 		if side != nil {
 			side.Value = hidden(side.Value)
@@ -190,9 +145,9 @@ func (p *page) marshal(v any) error {
 	return err
 }
 
-func attentionOf(rd *store.Reader, rec *crm.Record) (Attention, error) {
+func attentionOf(rd *store.Reader, rec *crm.Record) (api.Attention, error) {
 	text := func(f crm.FieldID) string { return rec.Value(f).String() }
-	a := Attention{ID: rec.ID.String(), Token: rd.Token(rec).String(), Kind: text(crm.AttentionKind), Status: text(crm.AttentionStatus),
+	a := api.Attention{ID: rec.ID.String(), Token: rd.Token(rec).String(), Kind: text(crm.AttentionKind), Status: text(crm.AttentionStatus),
 		CreatedAt: rec.Value(crm.FieldCreatedAt).Time(), Message: text(crm.AttentionMessage), Code: crm.Code(text(crm.AttentionCode)),
 		Entity: text(crm.AttentionEntity), Record: text(crm.AttentionRecord), Field: text(crm.AttentionField),
 		Kept: sideOf(text(crm.AttentionKept)), Lost: sideOf(text(crm.AttentionLost)), Base: sideOf(text(crm.AttentionBase)),
@@ -201,16 +156,16 @@ func attentionOf(rd *store.Reader, rec *crm.Record) (Attention, error) {
 		Under: text(crm.AttentionUnder), Resolution: text(crm.AttentionResolved)}
 	a.Ops = opsOf(text(crm.AttentionOps))
 	if name := text(crm.AttentionRule); name != "" {
-		a.Rule = &BrokenRule{name, crm.Rev(rec.Value(crm.AttentionRuleVersion).Int()), crm.Rev(rec.Value(crm.AttentionKnown).Int())}
+		a.Rule = &api.BrokenRule{Name: name, Version: crm.Rev(rec.Value(crm.AttentionRuleVersion).Int()), Known: crm.Rev(rec.Value(crm.AttentionKnown).Int())}
 	}
 	if a.Status == "open" {
 		a.Takes = takes(a)
 	}
-	return a, a.name(rd)
+	return a, nameAttention(&a, rd)
 }
 
-// name fills in what people call the record and its field.
-func (a *Attention) name(rd *store.Reader) error {
+// nameAttention fills in what people call the record and its field.
+func nameAttention(a *api.Attention, rd *store.Reader) error {
 	e := rd.Schema().Entity(a.Entity)
 	id, wrong := crm.ParseRecordID(a.Record)
 	if e == nil || wrong != nil {
@@ -243,7 +198,7 @@ func opsOf(text string) []crm.OpText {
 }
 
 // takes lists the ways an open item can be resolved.
-func takes(a Attention) []string {
+func takes(a api.Attention) []string {
 	var out []string
 	if a.Lost != nil && a.Field != "" {
 		out = append(out, "lost", "kept")
@@ -295,7 +250,7 @@ func fillResolution(rd *store.Reader, e *crm.Entity, rec *crm.Record, take strin
 	case "lost":
 		err = takeLost(rd, a, ed)
 	case "apply":
-		if err = a.amend(fields); err == nil {
+		if err = amendAttention(&a, fields); err == nil {
 			err = applyAgain(rd, a, ed)
 		}
 	default:
@@ -317,7 +272,7 @@ func fillResolution(rd *store.Reader, e *crm.Entity, rec *crm.Record, take strin
 }
 
 // takeLost makes the losing value the record's.
-func takeLost(rd *store.Reader, a Attention, ed *edit) error {
+func takeLost(rd *store.Reader, a api.Attention, ed *edit) error {
 	id, err := crm.ParseRecordID(a.Record)
 	if err != nil || a.Lost == nil || a.Field == "" {
 		return app.Invalid("take", "there is no single value to take; take one of: %s", strings.Join(a.Takes, ", "))
@@ -339,8 +294,8 @@ func takeLost(rd *store.Reader, a Attention, ed *edit) error {
 	return nil
 }
 
-// amend sets fields of the record that the item is about in the op that was refused.
-func (a *Attention) amend(fields map[string]json.RawMessage) error {
+// amendAttention sets fields of the record that the item is about in the op that was refused.
+func amendAttention(a *api.Attention, fields map[string]json.RawMessage) error {
 	if len(fields) == 0 {
 		return nil
 	}
@@ -357,7 +312,7 @@ func (a *Attention) amend(fields map[string]json.RawMessage) error {
 
 // applyAgain takes the refused ops, as if made in front of this node now. What
 // their first author had seen counts no more, and may be written in an old form.
-func applyAgain(rd *store.Reader, a Attention, ed *edit) error {
+func applyAgain(rd *store.Reader, a api.Attention, ed *edit) error {
 	for i := range a.Ops {
 		a.Ops[i].Seen = ""
 	}

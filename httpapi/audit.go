@@ -12,35 +12,10 @@ import (
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Deed is an entry of the witness as people read it.
-type Deed struct {
-	Number  int64     `json:"number"`
-	Time    time.Time `json:"time"`
-	Kind    string    `json:"kind"` // look, edit, export, reveal, session or act
-	Actor   string    `json:"actor,omitempty"`
-	Action  string    `json:"action"`
-	Entity  string    `json:"entity,omitempty"`
-	Count   int       `json:"count,omitempty"`   // of the records that were shown or changed
-	Records []Titled  `json:"records,omitempty"` // if they are few, those of Entity that are still there
-	Outcome string    `json:"outcome,omitempty"` // code of the refusal
-	Reason  string    `json:"reason,omitempty"`
-}
-
-// A Titled is a record by name.
-type Titled struct {
-	ID    string `json:"id"`
-	Title string `json:"title"`
-}
-
-// Deeds are a page of what the witness has, the newest first.
-type Deeds struct {
-	Items []Deed `json:"items"`
-	Next  int64  `json:"next,omitempty"` // before of the next page
-}
 
 const (
 	maxDeeds   = 200
@@ -138,7 +113,7 @@ func (s *Server) listAudit(w http.ResponseWriter, r *http.Request, caller Caller
 		if err != nil {
 			return 0, err
 		}
-		out := Deeds{Items: []Deed{}}
+		out := api.Deeds{Items: []api.Deed{}}
 		for i := range found {
 			d, err := deed(rd, &found[i])
 			if err != nil {
@@ -153,8 +128,8 @@ func (s *Server) listAudit(w http.ResponseWriter, r *http.Request, caller Caller
 	})
 }
 
-func deed(rd *store.Reader, f *audit.Found) (Deed, error) {
-	d := Deed{Number: f.Number, Time: f.Time, Kind: kindOf(&f.Entry), Actor: f.Actor, Action: f.Action, Entity: f.Entity, Count: max(len(f.Records), f.Rows), Outcome: f.Outcome, Reason: f.Reason}
+func deed(rd *store.Reader, f *audit.Found) (api.Deed, error) {
+	d := api.Deed{Number: f.Number, Time: f.Time, Kind: kindOf(&f.Entry), Actor: f.Actor, Action: f.Action, Entity: f.Entity, Count: max(len(f.Records), f.Rows), Outcome: f.Outcome, Reason: f.Reason}
 	if name, _, _ := strings.Cut(f.Action, "."); d.Entity == "" && rd.Schema().Entity(name) != nil {
 		d.Entity = name
 	}
@@ -168,7 +143,7 @@ func deed(rd *store.Reader, f *audit.Found) (Deed, error) {
 			return d, err
 		}
 		if title != "" {
-			d.Records = append(d.Records, Titled{id.String(), title})
+			d.Records = append(d.Records, api.Titled{ID: id.String(), Title: title})
 		}
 	}
 	return d, nil
@@ -203,16 +178,6 @@ func (s *Server) exportAudit(w http.ResponseWriter, r *http.Request, caller Call
 	})
 }
 
-// An AuditCheck says whether the witness of a node is what it was.
-type AuditCheck struct {
-	Signer  string `json:"signer"`
-	First   int64  `json:"first"`   // number of the first entry that was checked
-	Entries int64  `json:"entries"` // that the log has had
-	Root    string `json:"root,omitempty"`
-	Heads   int    `json:"heads"`             // that the node has signed, and that fit
-	Finding string `json:"finding,omitempty"` // what is wrong
-}
-
 // verifyAudit answers GET /api/v1/audit/verify.
 func (s *Server) verifyAudit(w http.ResponseWriter, r *http.Request, caller Caller) error {
 	if _, err := s.read(r, caller.Actor, func(rd *store.Reader) error { _, _, err := s.audited(r, rd); return err }); err != nil {
@@ -226,7 +191,7 @@ func (s *Server) verifyAudit(w http.ResponseWriter, r *http.Request, caller Call
 	if err != nil {
 		return err
 	}
-	out := AuditCheck{Signer: signer, First: v.First, Entries: v.Size, Root: v.Root.String(), Heads: v.Checkpoints}
+	out := api.AuditCheck{Signer: signer, First: v.First, Entries: v.Size, Root: v.Root.String(), Heads: v.Checkpoints}
 	if v.Finding != nil {
 		out.Finding, out.Root = v.Finding.Err().Message, ""
 	}

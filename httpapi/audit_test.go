@@ -10,12 +10,13 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // idIn is the id of the record that an edit has made.
 func idIn(t *testing.T, answer string) string {
 	t.Helper()
-	var made Written
+	var made api.Written
 	must(t, json.Unmarshal([]byte(answer), &made))
 	var rec struct{ ID string }
 	must(t, json.Unmarshal(made.Record, &rec))
@@ -55,7 +56,7 @@ func TestAudit(t *testing.T) {
 			}
 		}
 	}
-	deeds := func(query string) (out Deeds) {
+	deeds := func(query string) (out api.Deeds) {
 		t.Helper()
 		must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/audit?"+query, "", 200)), &out))
 		return out
@@ -128,9 +129,9 @@ func TestSignIns(t *testing.T) {
 	v := d.guest()
 	v.enter(t, "ana")
 	d.do(t, "system", "POST", "/api/v1/user/"+d.rui+"/invitation", `{}`, 201)
-	var got Items[SignIn]
+	var got api.Items[api.SignIn]
 	must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/sign-ins", "", 200)), &got))
-	by := map[string]SignIn{}
+	by := map[string]api.SignIn{}
 	for _, in := range got.Items {
 		by[in.User] = in
 	}

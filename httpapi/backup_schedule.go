@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/tradepost-crm/tradepost/backup"
@@ -45,16 +44,4 @@ func (s *Server) runBackup(w http.ResponseWriter, r *http.Request, _ Caller) err
 		return err
 	}
 	return writeJSON(w, http.StatusCreated, made)
-}
-
-// BackupSchedule asks a master how its backups go. The error is of code not_found if it makes none.
-func (c *Client) BackupSchedule(ctx context.Context) (out backup.Schedule, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("backup", "schedule")}, &out)
-	return out, err
-}
-
-// RunBackup has a master make a backup now, and waits for it. The client should have no time limit.
-func (c *Client) RunBackup(ctx context.Context) (out backup.Result, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("backup", "run"), body: struct{}{}}, &out)
-	return out, err
 }

@@ -2,40 +2,16 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"encoding/base64"
 	"encoding/json"
-	"iter"
 	"net/http"
-	"net/url"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Deleted is a record in the recycle bin. What was deleted with it comes back with it.
-type Deleted struct {
-	Entity     string     `json:"entity"`
-	ID         string     `json:"id"`
-	Title      string     `json:"title"`
-	DeletedAt  time.Time  `json:"deleted_at"`
-	DeletedBy  string     `json:"deleted_by"`
-	Until      time.Time  `json:"until"`                 // a restore is possible until then at least
-	With       int        `json:"with,omitempty"`        // records that were deleted with it
-	MergedInto string     `json:"merged_into,omitempty"` // id of the record that stands for it; a restore parts them
-	Pending    bool       `json:"pending,omitempty"`     // no master has decided the deletion
-	Node       crm.NodeID `json:"node"`
-	Seq        crm.Seq    `json:"seq"`
-}
-
-// A Bin is a page of the recycle bin, what was deleted last first.
-type Bin struct {
-	Items []Deleted `json:"items"`
-	Next  string    `json:"next,omitempty"`
-}
 
 // binScan bounds how many deleted records a page looks at, so that a filter that fits
 // few is answered in parts.
@@ -60,7 +36,7 @@ func (s *Server) listBin(w http.ResponseWriter, r *http.Request, caller Caller) 
 		if err != nil {
 			return 0, err
 		}
-		out, scanned := Bin{Items: []Deleted{}}, 0
+		out, scanned := api.Bin{Items: []api.Deleted{}}, 0
 		for rec, err := range rd.Recent(true, at) {
 			if err != nil {
 				return scanned, err
@@ -145,10 +121,10 @@ func (b binFilter) along(e *crm.Entity, rec *crm.Record) (bool, error) {
 	return parent != nil && parent.Deleted && parent.Stamp == rec.Stamp, err
 }
 
-func deletedOf(rd *store.Reader, rec *crm.Record) (Deleted, error) {
+func deletedOf(rd *store.Reader, rec *crm.Record) (api.Deleted, error) {
 	e := rd.Schema().EntityByID(rec.Entity)
 	at := rec.Stamp.HLC.Time()
-	d := Deleted{Entity: e.Name, ID: rec.ID.String(), DeletedAt: at, DeletedBy: rec.Stamp.Actor, Until: at.Add(crm.KeptDeleted),
+	d := api.Deleted{Entity: e.Name, ID: rec.ID.String(), DeletedAt: at, DeletedBy: rec.Stamp.Actor, Until: at.Add(crm.KeptDeleted),
 		Pending: rec.Stamp.Rev == crm.Pending, Node: rec.Stamp.Node, Seq: rec.Stamp.Seq}
 	merge, err := rd.Record(crm.EntityMerge, crm.MergeID(e.ID, rec.ID))
 	if err != nil {
@@ -212,46 +188,4 @@ func parsePlace(text string) (*store.Place, error) {
 		return nil, app.Invalid("cursor", "this cursor is not of this list; start from the first page")
 	}
 	return &p, nil
-}
-
-// A BinQuery says which deleted records are listed.
-type BinQuery struct {
-	Entity string
-	Filter string // needs an Entity; updated_at is when a record was deleted
-	By     string // who has deleted them
-	Limit  int
-	Cursor string // Next of the page before
-}
-
-// Bin returns a page of the recycle bin.
-func (c *Client) Bin(ctx context.Context, b BinQuery) (Bin, error) {
-	q := url.Values{}
-	for name, value := range map[string]string{"entity": b.Entity, "filter": b.Filter, "by": b.By, "cursor": b.Cursor} {
-		set(q, name, value)
-	}
-	setLimit(q, b.Limit)
-	var out Bin
-	_, err := c.do(ctx, request{method: "GET", path: path("bin"), query: q}, &out)
-	return out, err
-}
-
-// Deleted yields what is in the recycle bin, page after page, until an error.
-func (c *Client) Deleted(ctx context.Context, b BinQuery) iter.Seq2[Deleted, error] {
-	return func(yield func(Deleted, error) bool) {
-		for {
-			bin, err := c.Bin(ctx, b)
-			if err != nil {
-				yield(Deleted{}, err)
-				return
-			}
-			for _, d := range bin.Items {
-				if !yield(d, nil) {
-					return
-				}
-			}
-			if b.Cursor = bin.Next; b.Cursor == "" {
-				return
-			}
-		}
-	}
 }

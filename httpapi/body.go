@@ -11,15 +11,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-)
-
-// Bounds of a request body.
-const (
-	MaxBody  = 1 << 20 // bytes
-	MaxDepth = 16      // objects and lists within one another
 )
 
 // A member is one name and value of a JSON object, in the order of the text.
@@ -37,10 +31,10 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
 			return nil, &crm.Error{Code: CodeMediaType, Item: "Content-Type", Message: fmt.Sprintf("%.60q is not application/json", ct)}
 		}
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBody))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, api.MaxBody))
 	if err != nil {
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("more than %d bytes", MaxBody)}
+			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("more than %d bytes", api.MaxBody)}
 		}
 		return nil, app.Invalid("body", "could not be read to its end: %v", err)
 	}
@@ -85,8 +79,8 @@ func (w *walker) space() {
 }
 
 func (w *walker) object(depth int) ([]member, error) {
-	if depth > MaxDepth {
-		return nil, app.Invalid("body", "objects and lists are nested more than %d deep", MaxDepth)
+	if depth > api.MaxDepth {
+		return nil, app.Invalid("body", "objects and lists are nested more than %d deep", api.MaxDepth)
 	}
 	var out []member
 	seen := map[string]bool{}
@@ -122,8 +116,8 @@ func (w *walker) object(depth int) ([]member, error) {
 }
 
 func (w *walker) list(depth int) error {
-	if depth > MaxDepth {
-		return app.Invalid("body", "objects and lists are nested more than %d deep", MaxDepth)
+	if depth > api.MaxDepth {
+		return app.Invalid("body", "objects and lists are nested more than %d deep", api.MaxDepth)
 	}
 	for w.at++; ; w.at++ { // past [ or ,
 		w.space()
@@ -235,7 +229,7 @@ func wanted(into any) string {
 		return "true or false"
 	case *int:
 		return "a whole number"
-	case *autopilot.Duration:
+	case *api.Duration:
 		return `a time such as "10s"`
 	case *[]string:
 		return "a list of texts"

@@ -8,18 +8,10 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A ChangeEvent is the data of a "change" event.
-type ChangeEvent struct {
-	Entity  string  `json:"entity"`
-	ID      string  `json:"id"`
-	Rev     crm.Rev `json:"rev,omitempty"` // 0: taken here and not decided yet
-	Deleted bool    `json:"deleted,omitempty"`
-	Left    bool    `json:"left,omitempty"` // it left the territories this node holds, or what the user sees, with all that is a part of it
-}
 
 // eventTimeout bounds how long a reader may take to accept one event.
 const eventTimeout = 30 * time.Second
@@ -47,10 +39,10 @@ func (s *Server) changes(w http.ResponseWriter, r *http.Request, caller Caller) 
 	if err != nil {
 		return err
 	}
-	mark := string(AppendMark(nil, f.Mark))
+	mark := string(api.AppendMark(nil, f.Mark))
 	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
-	h.Set(headerMark, mark)
+	h.Set(api.HeaderMark, mark)
 	unhurried(w)
 	w.WriteHeader(http.StatusOK)
 	if last := r.Header.Get("Last-Event-ID"); last != "" && last != mark {
@@ -138,7 +130,7 @@ func (st *stream) change(ctx context.Context, c crm.Change) bool {
 		st.reload("what you may see has changed")
 		return false
 	}
-	ev := ChangeEvent{Entity: st.entity(ctx, c.Entity), ID: c.Record.String(), Rev: c.Rev, Deleted: c.Deleted, Left: c.Left}
+	ev := api.ChangeEvent{Entity: st.entity(ctx, c.Entity), ID: c.Record.String(), Rev: c.Rev, Deleted: c.Deleted, Left: c.Left}
 	if fate == store.Lost {
 		ev.Deleted, ev.Left = false, true
 	}

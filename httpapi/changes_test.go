@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -71,17 +73,17 @@ func TestChanges(t *testing.T) {
 	all.want("ready {}")
 	users := s.listen(t, "/api/v1/changes?entity=user", "")
 	users.want("ready {}")
-	if _, err := ParseMark(all.last); err != nil {
+	if _, err := api.ParseMark(all.last); err != nil {
 		t.Errorf("id: %v", err)
 	}
 	same := s.listen(t, "/api/v1/changes", all.last)
 	same.want("ready {}")
 
-	made := s.mustCreate(t, "account", Fields{"name": "Acme"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	change := `change {"entity":"account","id":"` + made.Item.ID + `","rev":` + revOf(t, made.Item.Token)
 	all.want(change + `}`)
 	same.want(change + `}`)
-	user := s.mustCreate(t, "user", Fields{"name": "Ana", "email": "ana@example.com"})
+	user := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
 	users.want(`change {"entity":"user","id":"` + user.Item.ID + `","rev":` + revOf(t, user.Item.Token) + `}`)
 
 	again := s.listen(t, "/api/v1/changes", all.last)
@@ -89,7 +91,7 @@ func TestChanges(t *testing.T) {
 	again.want("")
 
 	s.hold()
-	_, err := s.client.Patch(t.Context(), "user", user.Item.ID, "", Fields{"name": "Anna"}, 0)
+	_, err := s.client.Patch(t.Context(), "user", user.Item.ID, "", api.Fields{"name": "Anna"}, 0)
 	must(t, err)
 	users.want(`change {"entity":"user","id":"` + user.Item.ID + `"}`)
 	s.run(t, scenario{name: "unknown entity", method: "GET", path: "/api/v1/changes?entity=zebra", status: 404, code: "unknown_entity"})
@@ -122,12 +124,12 @@ func TestClient_Changes(t *testing.T) {
 	s := newSite(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var made Edited
+	var made client.Edited
 	started := make(chan struct{})
 	go func() {
 		defer close(started)
 		s.waitFor(func() bool { return len(s.watchers) > 0 })
-		made = s.mustCreate(t, "account", Fields{"name": "Acme"})
+		made = s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	}()
 	for ev, err := range s.client.Changes(ctx, "account", "user") {
 		must(t, err)
@@ -152,12 +154,12 @@ func TestRun(t *testing.T) {
 	must(t, err)
 	done := make(chan error, 1)
 	go func() { done <- s.server.Run(ctx, ln) }()
-	client := &Client{BaseURL: "http://" + ln.Addr().String(), Token: s.token}
-	must(t, client.Ready(t.Context()))
+	conn := &client.Client{BaseURL: "http://" + ln.Addr().String(), Token: s.token}
+	must(t, conn.Ready(t.Context()))
 	got := make(chan error, 1)
 	open := make(chan struct{})
 	go func() {
-		for ev, err := range client.Changes(t.Context()) {
+		for ev, err := range conn.Changes(t.Context()) {
 			if err != nil {
 				got <- err
 				return
@@ -168,14 +170,14 @@ func TestRun(t *testing.T) {
 		}
 	}()
 	s.waitFor(func() bool { return len(s.watchers) > 0 })
-	s.mustCreate(t, "account", Fields{"name": "Acme"})
+	s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	<-open
 	cancel()
 	must(t, <-done)
 	if err := <-got; crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("the stream ended with %v", err)
 	}
-	if err := client.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
+	if err := conn.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("after the end: %v", err)
 	}
 	if err := s.server.Run(t.Context(), closed{ln}); err == nil || errors.Is(err, context.Canceled) {

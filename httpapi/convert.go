@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 	"github.com/tradepost-crm/tradepost/store"
@@ -15,14 +16,6 @@ import (
 
 // Another, in the place of an id, asks for a new record.
 const Another = "new"
-
-// A ConversionText says what a lead is to become.
-type ConversionText struct {
-	Account     string `json:"account,omitempty"`     // id of one that there is, or Another; "": a new one, unless there may be one
-	Contact     string `json:"contact,omitempty"`     // the same
-	Opportunity Fields `json:"opportunity,omitempty"` // what is known of it
-	NoDeal      bool   `json:"no_opportunity,omitempty"`
-}
 
 // resembling answers GET /api/v1/lead/{id}/likenesses.
 func (s *Server) resembling(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -51,7 +44,7 @@ func (s *Server) resembling(w http.ResponseWriter, r *http.Request, caller Calle
 // convert answers POST /api/v1/lead/{id}/convert. The answer shows what the lead has
 // become: account, contact and opportunity, and then the lead.
 func (s *Server) convert(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	var asked ConversionText
+	var asked api.ConversionText
 	var deal json.RawMessage
 	if err := readShape(w, r, shape{"account": &asked.Account, "contact": &asked.Contact, "opportunity": &deal, "no_opportunity": &asked.NoDeal}); err != nil {
 		return err
@@ -93,7 +86,7 @@ func fieldsOfNew(schema *crm.Schema, item, entity string, raw json.RawMessage) (
 }
 
 // conversionOf reads the lead and the records that were chosen.
-func conversionOf(rd *store.Reader, id crm.RecordID, asked ConversionText) (*sales.Conversion, error) {
+func conversionOf(rd *store.Reader, id crm.RecordID, asked api.ConversionText) (*sales.Conversion, error) {
 	e, lead, err := app.LiveRecord(rd, "lead", id)
 	if err != nil {
 		return nil, err
@@ -133,7 +126,7 @@ func conversionOf(rd *store.Reader, id crm.RecordID, asked ConversionText) (*sal
 	return c, err
 }
 
-func undecided(entity string, l Likeness) error {
+func undecided(entity string, l api.Likeness) error {
 	return &crm.Error{Code: crm.CodeResembles, Op: "lead.convert", Item: entity, Message: fmt.Sprintf(
 		`the lead may be %s already (%s). Choose it by its id, %s, or another that resembles the lead, or "new" for a new %s`, l.Title, strings.Join(l.Reasons, ", "), l.ID, entity)}
 }

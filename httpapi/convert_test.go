@@ -4,22 +4,23 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // A lead becomes a customer, once, with what is known of it.
 func TestConvert(t *testing.T) {
 	s := newSite(t, nil)
-	lead := s.mustCreate(t, "lead", Fields{"first_name": "Rui", "last_name": "Costa", "company": "Costa Lda", "email": "rui@costa.pt", "phone": "+351 21 000 0001",
+	lead := s.mustCreate(t, "lead", api.Fields{"first_name": "Rui", "last_name": "Costa", "company": "Costa Lda", "email": "rui@costa.pt", "phone": "+351 21 000 0001",
 		"address": map[string]string{"city": "Setúbal"}, "tags": []string{"fair"}, "do_not_call": true}).Item
-	got, err := s.client.Convert(t.Context(), lead.ID, ConversionText{Opportunity: Fields{"amount": "950 EUR", "close_date": "2026-12-01"}}, 0)
+	got, err := s.client.Convert(t.Context(), lead.ID, api.ConversionText{Opportunity: api.Fields{"amount": "950 EUR", "close_date": "2026-12-01"}}, 0)
 	must(t, err)
 	if len(got.Items) != 4 || got.Outcome == nil || got.Outcome.Kind != "accepted" {
 		t.Fatalf("%+v", got.Written)
 	}
 	account, contact, deal, after := got.Items[0], got.Items[1], got.Items[2], got.Items[3]
 	for _, c := range []struct {
-		it          *Item
+		it          *api.Item
 		field, want string
 	}{
 		{account, "name", "Costa Lda"}, {account, "billing_address", "Setúbal"}, {account, "phone", "+351 21 000 0001"}, {account, "email", ""}, {account, "territory", "lis"},
@@ -31,7 +32,7 @@ func TestConvert(t *testing.T) {
 			t.Errorf("%s.%s is %q, want %q", c.it.Entity, c.field, have, c.want)
 		}
 	}
-	_, err = s.client.Convert(t.Context(), lead.ID, ConversionText{}, 0)
+	_, err = s.client.Convert(t.Context(), lead.ID, api.ConversionText{}, 0)
 	if crm.CodeOf(err) != crm.CodeExists || !strings.Contains(err.Error(), "Costa Lda") {
 		t.Errorf("a second conversion: %v", err)
 	}
@@ -41,13 +42,13 @@ func TestConvert(t *testing.T) {
 // empty there.
 func TestConvert_JoinsWhatIsThere(t *testing.T) {
 	s := newSite(t, nil)
-	mar := s.mustCreate(t, "account", Fields{"name": "Mar e Terra, S.A.", "phone": "+351 22 1"}).Item
-	s.mustCreate(t, "account", Fields{"name": "Terra"})
-	other := s.mustCreate(t, "account", Fields{"name": "Elsewhere"}).Item
-	eva := s.mustCreate(t, "contact", Fields{"last_name": "Reis", "email": "EVA@redes.pt", "account": other.ID}).Item
-	s.mustCreate(t, "contact", Fields{"last_name": "Reisinger", "email": "eva@example.pt"})
-	desk := s.mustCreate(t, "contact", Fields{"last_name": "Sales desk", "email": "eva@redes.pt", "account": mar.ID}).Item
-	lead := s.mustCreate(t, "lead", Fields{"first_name": "Eva", "last_name": "Reis", "company": "Mar & Terra", "email": "eva@redes.pt", "phone": "+351 21 7", "industry": "Fishing"}).Item
+	mar := s.mustCreate(t, "account", api.Fields{"name": "Mar e Terra, S.A.", "phone": "+351 22 1"}).Item
+	s.mustCreate(t, "account", api.Fields{"name": "Terra"})
+	other := s.mustCreate(t, "account", api.Fields{"name": "Elsewhere"}).Item
+	eva := s.mustCreate(t, "contact", api.Fields{"last_name": "Reis", "email": "EVA@redes.pt", "account": other.ID}).Item
+	s.mustCreate(t, "contact", api.Fields{"last_name": "Reisinger", "email": "eva@example.pt"})
+	desk := s.mustCreate(t, "contact", api.Fields{"last_name": "Sales desk", "email": "eva@redes.pt", "account": mar.ID}).Item
+	lead := s.mustCreate(t, "lead", api.Fields{"first_name": "Eva", "last_name": "Reis", "company": "Mar & Terra", "email": "eva@redes.pt", "phone": "+351 21 7", "industry": "Fishing"}).Item
 
 	found, err := s.client.Likenesses(t.Context(), lead.ID)
 	must(t, err)
@@ -58,11 +59,11 @@ func TestConvert_JoinsWhatIsThere(t *testing.T) {
 	if len(why) != 4 || why[mar.ID] != "same name, Sales desk is there" || why[desk.ID] != "same e-mail, same company" || why[other.ID] != "Reis is there" || why[eva.ID] != "same e-mail, similar name" {
 		t.Errorf("likenesses: %+v", found)
 	}
-	_, err = s.client.Convert(t.Context(), lead.ID, ConversionText{}, 0)
+	_, err = s.client.Convert(t.Context(), lead.ID, api.ConversionText{}, 0)
 	if crm.CodeOf(err) != crm.CodeResembles {
 		t.Fatalf("without a choice: %v", err)
 	}
-	got, err := s.client.Convert(t.Context(), lead.ID, ConversionText{Account: mar.ID, Contact: eva.ID, NoDeal: true}, 0)
+	got, err := s.client.Convert(t.Context(), lead.ID, api.ConversionText{Account: mar.ID, Contact: eva.ID, NoDeal: true}, 0)
 	must(t, err)
 	if len(got.Items) != 3 || got.Items[0].ID != mar.ID || got.Items[1].ID != eva.ID {
 		t.Fatalf("%+v", got.Items)
@@ -77,7 +78,7 @@ func TestConvert_JoinsWhatIsThere(t *testing.T) {
 
 func TestConvert_Refuses(t *testing.T) {
 	s := newSite(t, nil)
-	lead := s.mustCreate(t, "lead", Fields{"last_name": "Costa"}).Item
+	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item
 	path := "/api/v1/lead/" + lead.ID + "/convert"
 	for _, c := range []scenario{
 		{name: "no lead", path: "/api/v1/lead/" + none + "/convert", body: `{}`, status: 404, code: "not_found"},

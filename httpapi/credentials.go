@@ -2,21 +2,13 @@ package httpapi
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/signin"
 )
-
-// CredentialText is a way in which a user proves who he is, without what proves it.
-type CredentialText struct {
-	ID   string    `json:"id"`
-	Kind string    `json:"kind"`
-	Name string    `json:"name,omitempty"`
-	Made time.Time `json:"made"`
-}
 
 // listCredentials answers GET /api/v1/credentials with the caller's own.
 func (s *Server) listCredentials(w http.ResponseWriter, r *http.Request, c Caller) error {
@@ -28,9 +20,9 @@ func (s *Server) listCredentials(w http.ResponseWriter, r *http.Request, c Calle
 	if err != nil {
 		return err
 	}
-	out := []CredentialText{}
+	out := []api.CredentialText{}
 	for _, x := range list {
-		out = append(out, CredentialText{x.ID.String(), x.Kind, x.Name, x.Made})
+		out = append(out, api.CredentialText{ID: x.ID.String(), Kind: x.Kind, Name: x.Name, Made: x.Made})
 	}
 	return writeJSON(w, http.StatusOK, map[string]any{"items": out})
 }

@@ -14,16 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A DashboardText is a page of reports.
-type DashboardText struct {
-	ID     string `json:"id"`
-	Name   string `json:"name"`
-	Shared bool   `json:"shared,omitempty"`
-	By     string `json:"by,omitempty"` // whose dashboard it is
-}
-
-func dashboardText(e *crm.Entity, r *crm.Record) DashboardText {
-	return DashboardText{ID: r.ID.String(), Name: r.Value(e.Field("name").ID).Str(), Shared: r.Value(e.Field("shared").ID).Bool(), By: r.Value(crm.FieldCreatedBy).Str()}
+func dashboardText(e *crm.Entity, r *crm.Record) api.DashboardText {
+	return api.DashboardText{ID: r.ID.String(), Name: r.Value(e.Field("name").ID).Str(), Shared: r.Value(e.Field("shared").ID).Bool(), By: r.Value(crm.FieldCreatedBy).Str()}
 }
 
 // listDashboards answers GET /api/v1/dashboards with those that the user sees, his own first.
@@ -32,7 +24,7 @@ func (s *Server) listDashboards(w http.ResponseWriter, r *http.Request, caller C
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		out := []DashboardText{}
+		out := []api.DashboardText{}
 		if e := reports.SavedEntity(rd.Schema(), "dashboard"); e != nil {
 			for rec, err := range rd.Scan(e) {
 				if err != nil {
@@ -43,10 +35,10 @@ func (s *Server) listDashboards(w http.ResponseWriter, r *http.Request, caller C
 				}
 			}
 		}
-		slices.SortFunc(out, func(a, b DashboardText) int {
+		slices.SortFunc(out, func(a, b api.DashboardText) int {
 			return cmp.Or(records.CompareBool(b.By == caller.Actor, a.By == caller.Actor), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
 		})
-		return len(out), p.marshal(Items[DashboardText]{Items: out})
+		return len(out), p.marshal(api.Items[api.DashboardText]{Items: out})
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -13,11 +14,11 @@ import (
 // A report is judged when it is saved, and then stands on a dashboard with what it gives.
 func TestDashboard(t *testing.T) {
 	s := newSite(t, nil)
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme", "industry": "Mining"}).Item.ID
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "industry": "Mining"}).Item.ID
 	now := s.now
 	month := time.Date(now.Year(), now.Month(), 1, 0, 0, 0, 0, time.UTC)
 	for day, amount := range map[time.Time]string{month: "100 EUR", month.AddDate(0, 0, -1): "30 EUR", month.AddDate(-1, 0, 0): "7 EUR"} {
-		s.mustCreate(t, "opportunity", Fields{"name": "x", "account": acme, "amount": amount, "close_date": day.Format(time.DateOnly)})
+		s.mustCreate(t, "opportunity", api.Fields{"name": "x", "account": acme, "amount": amount, "close_date": day.Format(time.DateOnly)})
 	}
 	for body, item := range map[string]string{
 		`{"name":"a","entity":"opportunty"}`:                                       "opportunty",
@@ -27,7 +28,7 @@ func TestDashboard(t *testing.T) {
 		`{"name":"a","entity":"opportunity","sort":"total"}`:                       "sort 1:1",
 		`{"name":"a","entity":"opportunity","period":"close_date:this_fortnight"}`: "period 1:12",
 	} {
-		_, err := s.client.edit(t.Context(), request{method: "POST", path: path("saved_report"), body: json.RawMessage(body)})
+		err := s.client.Do(t.Context(), "POST", "/api/v1/saved_report", json.RawMessage(body), nil)
 		if e := app.ErrorOf(err); e.Item != item {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
@@ -40,22 +41,22 @@ func TestDashboard(t *testing.T) {
 	if len(saved) != 1 || saved[0].Period != report.Period || saved[0].By != "ana" {
 		t.Fatalf("the saved reports are %+v", saved)
 	}
-	page := s.mustCreate(t, "dashboard", Fields{"name": "Mine"}).Item.ID
+	page := s.mustCreate(t, "dashboard", api.Fields{"name": "Mine"}).Item.ID
 	for place, width := range []int{2, 1} {
-		s.mustCreate(t, "dashboard_card", Fields{"dashboard": page, "report": saved[0].ID, "place": 2 - place, "width": width})
+		s.mustCreate(t, "dashboard_card", api.Fields{"dashboard": page, "report": saved[0].ID, "place": 2 - place, "width": width})
 	}
 	var got struct {
 		Cards []struct {
 			Width   int
 			Report  api.SavedReport
-			Result  ReportText
-			Problem *Problem
+			Result  api.ReportText
+			Problem *api.Problem
 		}
 	}
 	show := func() {
 		t.Helper()
 		got.Cards = nil
-		_, err = s.client.do(t.Context(), request{method: "GET", path: path("dashboards", page)}, &got)
+		err = s.client.Do(t.Context(), "GET", "/api/v1/dashboards/"+page, nil, &got)
 		must(t, err)
 	}
 	show()
@@ -66,7 +67,7 @@ func TestDashboard(t *testing.T) {
 	if now, before := string(result.Totals[1]), string(result.Before[1]); now != `{"amount":"100.00","currency":"EUR"}` || before != `{"amount":"30.00","currency":"EUR"}` {
 		t.Errorf("this month %s closes, the month before %s", now, before)
 	}
-	found, _, err := s.client.Page(t.Context(), "opportunity", Query{Filter: result.Filter})
+	found, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})
 	must(t, err)
 	if len(found.Items) != 1 {
 		t.Errorf("the report's filter %s lists %d records, want the one that it counts", result.Filter, len(found.Items))
@@ -77,7 +78,7 @@ func TestDashboard(t *testing.T) {
 	if show(); len(got.Cards) != 0 {
 		t.Errorf("a report that was deleted has %d cards", len(got.Cards))
 	}
-	if _, err := s.client.do(t.Context(), request{method: "GET", path: path("dashboards", acme)}, &got); crm.CodeOf(err) != crm.CodeNotFound {
+	if err := s.client.Do(t.Context(), "GET", "/api/v1/dashboards/"+acme, nil, &got); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("a dashboard that there is not: %v", err)
 	}
 }

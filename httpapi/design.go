@@ -7,17 +7,11 @@ import (
 	"strconv"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/design"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// Designed is what a design changes.
-type Designed struct {
-	Version crm.Rev         `json:"version"`           // of the schema that holds now
-	Changes []design.Change `json:"changes"`           // in the order of entities and fields
-	DryRun  bool            `json:"dry_run,omitempty"` // nothing was changed
-}
 
 // planTries bounds how often a design is planned anew because somebody else has
 // taken a number meanwhile.
@@ -58,8 +52,8 @@ func (s *Server) design(w http.ResponseWriter, r *http.Request, caller Caller) e
 }
 
 // makeTrue plans the design by what this node shows and has the plan decided.
-func (s *Server) makeTrue(ctx context.Context, caller Caller, d design.Design, dry bool) (Designed, error) {
-	out := Designed{DryRun: dry}
+func (s *Server) makeTrue(ctx context.Context, caller Caller, d design.Design, dry bool) (api.Designed, error) {
+	out := api.Designed{DryRun: dry}
 	var p *design.Plan
 	_, err := s.readAs(ctx, caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		out.Version = rd.Schema().Version

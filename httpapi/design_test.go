@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/design"
 )
@@ -20,7 +21,7 @@ const machine = `{"entities":[{"name":"machine","fields":[{"name":"serial","uniq
 // TestDesign makes an entity and works with it at once, through every part of the API.
 func TestDesign(t *testing.T) {
 	s := newSite(t, nil)
-	a := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
+	a := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for _, sc := range []scenario{
 		{name: "only say", method: "POST", path: "/api/v1/schema?dry_run=true", body: machine, status: 200, want: []string{`"dry_run":true`, `{"entity":"machine","action":"add","what":["label: Machine"`, `"parent: account"`}},
 		{name: "nothing was made", method: "GET", path: "/api/v1/machine", status: 404, code: "unknown_entity"},
@@ -134,9 +135,9 @@ func TestDesign_atOnce(t *testing.T) {
 // TestRule_TriedOnSome asks one record, and the newest ones, what a rule would say of them.
 func TestRule_TriedOnSome(t *testing.T) {
 	s := newSite(t, nil)
-	s.mustCreate(t, "account", Fields{"name": "Old", "phone": "5550 0100"})
-	good := s.mustCreate(t, "account", Fields{"name": "Acme", "phone": "5550 0100"}).Item.ID
-	bad := s.mustCreate(t, "account", Fields{"name": "Bolt"}).Item.ID
+	s.mustCreate(t, "account", api.Fields{"name": "Old", "phone": "5550 0100"})
+	good := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "5550 0100"}).Item.ID
+	bad := s.mustCreate(t, "account", api.Fields{"name": "Bolt"}).Item.ID
 	rule := `{"entity":"account","field":"phone","expression":"phone != null","message":"Ask for a telephone number",`
 	for _, sc := range []scenario{
 		{name: "one that breaks it", body: rule + `"record":"` + bad + `"}`, status: 200, want: []string{`"checked":1,"broken":1`, `"title":"Bolt"`, "Ask for a telephone number"}},

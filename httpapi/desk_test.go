@@ -20,6 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
@@ -348,7 +350,7 @@ type site struct {
 	*desk
 	server *Server
 	url    string
-	client *Client
+	client *client.Client
 	token  string
 }
 
@@ -372,7 +374,7 @@ func newSite(tb testing.TB, edit func(*Config)) *site {
 	must(tb, err)
 	ts := httptest.NewServer(s)
 	tb.Cleanup(func() { s.stop(); ts.Close() })
-	return &site{desk: d, server: s, url: ts.URL, client: &Client{BaseURL: ts.URL, Token: token, HTTP: ts.Client()}, token: token}
+	return &site{desk: d, server: s, url: ts.URL, client: &client.Client{BaseURL: ts.URL, Token: token, HTTP: ts.Client()}, token: token}
 }
 
 // app returns an application layer over n, with the desk's clock.
@@ -406,7 +408,7 @@ func seqOf(tb testing.TB, token string) crm.Seq {
 }
 
 // mustCreate makes a record through the API.
-func (s *site) mustCreate(tb testing.TB, entity string, fields Fields) Edited {
+func (s *site) mustCreate(tb testing.TB, entity string, fields api.Fields) client.Edited {
 	tb.Helper()
 	out, err := s.client.Create(tb.Context(), entity, fields, 0)
 	must(tb, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -22,17 +23,6 @@ const (
 	// settleWait bounds how long an answer waits for the caller's last edit to be decided.
 	settleWait = 2 * time.Second
 )
-
-// A Directory is the answer of the discovery service.
-type Directory struct {
-	Organisation string               `json:"organisation"`
-	Node         crm.NodeID           `json:"node"` // that answers
-	Role         discovery.Role       `json:"role"`
-	Site         string               `json:"site"`              // of the client; "": head office
-	Portable     bool                 `json:"portable"`          // the caller's credentials hold at every node, as a connector's do
-	Refuses      crm.Code             `json:"refuses,omitempty"` // with which the node that answers would refuse the caller now
-	Nodes        []discovery.Endpoint `json:"nodes"`             // in the order in which to try them
-}
 
 // discover answers GET /api/v1/discovery?role=&site=&key=&after= from what this node holds.
 func (s *Server) discover(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -57,7 +47,7 @@ func (s *Server) discover(w http.ResponseWriter, r *http.Request, caller Caller)
 		w.Header().Set("Connection", "close")
 	}
 	s.serving.asked.WithLabelValues(string(role)).Inc()
-	w.Header().Set(headerMark, string(AppendMark(nil, f.Mark)))
+	w.Header().Set(api.HeaderMark, string(api.AppendMark(nil, f.Mark)))
 	return writeJSON(w, http.StatusOK, d)
 }
 
@@ -88,13 +78,13 @@ func (s *Server) fleet(r *http.Request) (fleet discovery.Fleet, f crm.Freshness,
 	return fleet, f, err
 }
 
-func (s *Server) directory(r *http.Request, q discovery.Query) (Directory, crm.Freshness, error) {
+func (s *Server) directory(r *http.Request, q discovery.Query) (api.Directory, crm.Freshness, error) {
 	fleet, f, err := s.fleet(r)
 	if err != nil {
-		return Directory{}, f, err
+		return api.Directory{}, f, err
 	}
 	if _, known := fleet.Sites[q.Site]; q.Site != "" && !known {
-		return Directory{}, f, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(q.Site), Message: "no such site; tradepost site list shows them"}
+		return api.Directory{}, f, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(q.Site), Message: "no such site; tradepost site list shows them"}
 	}
 	own, _ := fleet.Node(s.cfg.Self)
 	q.Site, q.Asked = cmp.Or(q.Site, own.ClientSite()), s.cfg.Self
@@ -102,7 +92,7 @@ func (s *Server) directory(r *http.Request, q discovery.Query) (Directory, crm.F
 	if s.cfg.Hints != nil {
 		hints = s.cfg.Hints(fleet, cmp.Or(q.Site, own.Site))
 	}
-	return Directory{Organisation: s.cfg.Company.Name, Node: s.cfg.Self, Role: q.Role, Site: q.Site, Nodes: fleet.Nearest(q, hints)}, f, nil
+	return api.Directory{Organisation: s.cfg.Company.Name, Node: s.cfg.Self, Role: q.Role, Site: q.Site, Nodes: fleet.Nearest(q, hints)}, f, nil
 }
 
 // sendOn answers who opens a page at a node that does not serve the application.
@@ -117,7 +107,7 @@ func (s *Server) sendOn(w http.ResponseWriter, r *http.Request) error {
 			return nil
 		}
 	}
-	return &crm.Error{Code: CodeNotServing, Item: "app", Message: "this node does not serve it now, and knows no other that does: ask an administrator"}
+	return &crm.Error{Code: api.CodeNotServing, Item: "app", Message: "this node does not serve it now, and knows no other that does: ask an administrator"}
 }
 
 // A traveller is a client of another site than this node's. The zero value is none.
@@ -128,7 +118,7 @@ type traveller struct {
 }
 
 func (s *Server) travellerOf(r *http.Request) (traveller, error) {
-	site := r.Header.Get(headerSite)
+	site := r.Header.Get(api.HeaderSite)
 	if site == "" || site == s.serving.own.Load().ClientSite() {
 		return traveller{}, nil
 	}
@@ -159,24 +149,8 @@ func (g traveller) place(schema *crm.Schema, ops []crm.Op) error {
 			ops[i].Cells = append(cells, crm.Input{Field: f.ID, Value: crm.TextValue(g.home)})
 			slices.SortFunc(ops[i].Cells, func(a, b crm.Input) int { return cmp.Compare(a.Field, b.Field) })
 		case g.hasNode && (f == nil || !f.Required):
-			return &crm.Error{Code: CodeNotServing, Item: e.Name, Message: "it belongs to no customer, so " + g.site + " would not get it from here: name the customer, or enter it at the node of " + g.site}
+			return &crm.Error{Code: api.CodeNotServing, Item: e.Name, Message: "it belongs to no customer, so " + g.site + " would not get it from here: name the customer, or enter it at the node of " + g.site}
 		}
 	}
 	return nil
-}
-
-// Discover asks the node at BaseURL which nodes serve the role, for a client at the site ("": the
-// node's own) with the key ("": the caller's name).
-func (c *Client) Discover(ctx context.Context, role discovery.Role, site, key string) (Directory, error) {
-	var d Directory
-	_, err := c.do(ctx, discoveryRequest(role, site, key), &d)
-	return d, err
-}
-
-func discoveryRequest(role discovery.Role, site, key string) request {
-	q := url.Values{}
-	set(q, "role", string(role))
-	set(q, "site", site)
-	set(q, "key", key)
-	return request{method: "GET", path: path("discovery"), query: q, header: http.Header{}}
 }

@@ -8,29 +8,14 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A ServiceText is what a node does for clients, as the masters have decided it.
-type ServiceText struct {
-	URL      string                               `json:"url,omitempty"`
-	Services map[discovery.Role]discovery.Service `json:"services,omitempty"`
-	Drain    discovery.Order                      `json:"drain,omitzero"`
-	Restart  discovery.Order                      `json:"restart,omitzero"`
-	Program  string                               `json:"program,omitempty"` // its version when it answered Restart
-}
-
-func serviceText(n discovery.Node) ServiceText {
-	return ServiceText{n.URL, n.Services, n.Drain, n.Restart, n.Program}
-}
-
-// A NodeChange sets where clients reach a node and what it serves. What is nil stays.
-type NodeChange struct {
-	URL      *string                              `json:"url,omitempty"`
-	Services map[discovery.Role]discovery.Service `json:"services,omitempty"`
-	Force    bool                                 `json:"force,omitempty"` // also if clients are left without a node
+func serviceText(n discovery.Node) api.ServiceText {
+	return api.ServiceText{URL: n.URL, Services: n.Services, Drain: n.Drain, Restart: n.Restart, Program: n.Program}
 }
 
 // setNode answers POST /api/v1/nodes/{node}/serve, whose body is a NodeChange.
@@ -143,33 +128,4 @@ func (s *Server) decidedNode(ctx context.Context, number string, d crm.Demand) (
 		return err
 	})
 	return fleet, n, seen, err
-}
-
-// ChangeNode sets the address and the roles of any node; ask a master. The error has code
-// guard_failed if clients would be left without a node.
-func (c *Client) ChangeNode(ctx context.Context, n crm.NodeID, change NodeChange) (ServiceText, error) {
-	return c.tellNode(ctx, n, "serve", change)
-}
-
-// Drain tells a node to serve no clients; the error is as of ChangeNode. It has drained when
-// [Client.Nodes] shows the order as done.
-func (c *Client) Drain(ctx context.Context, n crm.NodeID, force bool) (ServiceText, error) {
-	return c.tellNode(ctx, n, "drain", NodeChange{Force: force})
-}
-
-// Resume ends a drain, and withdraws a restart that has not begun. Ask a master. A branch can end
-// its own drain, for the clients that come to it; the answer then shows that drain as refused.
-func (c *Client) Resume(ctx context.Context, n crm.NodeID) (ServiceText, error) {
-	return c.tellNode(ctx, n, "resume", NodeChange{})
-}
-
-// Restart tells a node to run the program that is on its disk. [Client.Nodes] shows its answer:
-// a master that the others cannot do without refuses, unless it is forced.
-func (c *Client) Restart(ctx context.Context, n crm.NodeID, force bool) (ServiceText, error) {
-	return c.tellNode(ctx, n, "restart", NodeChange{Force: force})
-}
-
-func (c *Client) tellNode(ctx context.Context, n crm.NodeID, verb string, body NodeChange) (out ServiceText, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("nodes", strconv.FormatUint(uint64(n), 10), verb), body: body}, &out)
-	return out, err
 }

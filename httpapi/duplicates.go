@@ -9,25 +9,12 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/match"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Duplicate is two records that may stand for the same, or one that a draft may repeat.
-type Duplicate struct {
-	Records []Hit    `json:"records"` // the older one first; of a draft only the other
-	Score   int      `json:"score"`   // 60 is worth a look, 100 hardly by chance
-	Sure    bool     `json:"sure"`    // beyond doubt
-	Reasons []string `json:"reasons"` // "same e-mail"
-}
-
-// Duplicates are what was found, the likeliest first.
-type Duplicates struct {
-	Items []Duplicate `json:"items"`
-	Count int         `json:"count"` // of all pairs, also those over the limit
-}
 
 // listDuplicates answers GET /api/v1/duplicates?entity=&limit=. It compares all records
 // of the entity that this node holds.
@@ -55,7 +42,7 @@ func (s *Server) listDuplicates(w http.ResponseWriter, r *http.Request, caller C
 		if err != nil {
 			return n, err
 		}
-		out := Duplicates{Items: []Duplicate{}, Count: count}
+		out := api.Duplicates{Items: []api.Duplicate{}, Count: count}
 		for _, d := range best {
 			out.Items = append(out.Items, duplicateOf(rd, e, d.Likeness, d.A, d.B))
 		}
@@ -107,10 +94,10 @@ func matched(schema *crm.Schema, name string) (*crm.Entity, error) {
 	return e, err
 }
 
-func duplicateOf(rd *store.Reader, e *crm.Entity, l match.Likeness, records ...*crm.Record) Duplicate {
-	d := Duplicate{Score: l.Score, Sure: l.Sure, Reasons: l.Reasons}
+func duplicateOf(rd *store.Reader, e *crm.Entity, l match.Likeness, records ...*crm.Record) api.Duplicate {
+	d := api.Duplicate{Score: l.Score, Sure: l.Sure, Reasons: l.Reasons}
 	for _, r := range records {
-		d.Records = append(d.Records, Hit{ID: r.ID.String(), Entity: e.Name, Title: e.TitleOf(r), Token: rd.Token(r).String()})
+		d.Records = append(d.Records, api.Hit{ID: r.ID.String(), Entity: e.Name, Title: e.TitleOf(r), Token: rd.Token(r).String()})
 	}
 	return d
 }
@@ -135,7 +122,7 @@ func (s *Server) findDuplicates(w http.ResponseWriter, r *http.Request, caller C
 		if err != nil {
 			return 0, err
 		}
-		out := Duplicates{Items: []Duplicate{}, Count: len(found)}
+		out := api.Duplicates{Items: []api.Duplicate{}, Count: len(found)}
 		for _, f := range found {
 			out.Items = append(out.Items, duplicateOf(rd, e, f.Likeness, f.Record))
 		}

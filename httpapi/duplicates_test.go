@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -14,19 +16,19 @@ import (
 func TestDuplicates(t *testing.T) {
 	s := newSite(t, nil)
 	ctx := t.Context()
-	old := s.mustCreate(t, "account", Fields{"name": "Acme Lda", "phone": "+351 21 000 01 00"})
-	s.mustCreate(t, "account", Fields{"name": "Harbour"})
-	draft := Fields{"name": "ACME", "phone": "+351 21 0000100", "website": "https://acme.example"}
+	old := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda", "phone": "+351 21 000 01 00"})
+	s.mustCreate(t, "account", api.Fields{"name": "Harbour"})
+	draft := api.Fields{"name": "ACME", "phone": "+351 21 0000100", "website": "https://acme.example"}
 	found, err := s.client.FindDuplicates(ctx, "account", draft)
 	must(t, err)
 	if found.Count != 1 || found.Items[0].Records[0].ID != old.Item.ID || !found.Items[0].Sure {
 		t.Fatalf("a draft: %+v", found)
 	}
-	if found, err = s.client.FindDuplicates(ctx, "order", Fields{}); err != nil || found.Count != 0 {
+	if found, err = s.client.FindDuplicates(ctx, "order", api.Fields{}); err != nil || found.Count != 0 {
 		t.Errorf("a draft of an order: %+v, %v", found, err)
 	}
 	double := s.mustCreate(t, "account", draft)
-	order := s.mustCreate(t, "order", Fields{"account": double.Item.ID, "order_date": "2026-01-02"})
+	order := s.mustCreate(t, "order", api.Fields{"account": double.Item.ID, "order_date": "2026-01-02"})
 	found, err = s.client.Duplicates(ctx, "account", 10)
 	must(t, err)
 	if found.Count != 1 || found.Items[0].Records[0].ID != old.Item.ID || found.Items[0].Records[1].ID != double.Item.ID ||
@@ -39,14 +41,14 @@ func TestDuplicates(t *testing.T) {
 	if merged.Item.ID != old.Item.ID || merged.Item.Text("name") != "ACME" || merged.Item.Text("website") != "https://acme.example" {
 		t.Fatalf("merged: %s", merged.Record)
 	}
-	if it, _, err := s.client.Get(ctx, "account", double.Item.ID, Asked{}); err != nil || it.ID != old.Item.ID {
+	if it, _, err := s.client.Get(ctx, "account", double.Item.ID, client.Asked{}); err != nil || it.ID != old.Item.ID {
 		t.Errorf("the old id leads to %+v, %v", it, err)
 	}
-	if it, _, err := s.client.Get(ctx, "order", order.Item.ID, Asked{}); err != nil || it.Text("account") != old.Item.ID {
+	if it, _, err := s.client.Get(ctx, "order", order.Item.ID, client.Asked{}); err != nil || it.Text("account") != old.Item.ID {
 		t.Errorf("the order: %+v, %v", it, err)
 	}
 	for _, token := range []string{"", double.Item.Token} { // a new page, and one that was open
-		edited, err := s.client.Patch(ctx, "account", double.Item.ID, token, Fields{"website": "https://acme.example/" + token}, 0)
+		edited, err := s.client.Patch(ctx, "account", double.Item.ID, token, api.Fields{"website": "https://acme.example/" + token}, 0)
 		must(t, err)
 		if edited.Outcome.Kind == "rejected" || edited.Item.ID != old.Item.ID {
 			t.Errorf("edited under the old id: %+v %s", edited.Outcome, edited.Record)
@@ -62,14 +64,14 @@ func TestDuplicates(t *testing.T) {
 	if parted.Item == nil || parted.Item.ID != double.Item.ID || parted.Item.Text("name") != "ACME" {
 		t.Fatalf("parted: %s", parted.Record)
 	}
-	if it, _, err := s.client.Get(ctx, "account", old.Item.ID, Asked{}); err != nil || it.Text("name") != "Acme Lda" {
+	if it, _, err := s.client.Get(ctx, "account", old.Item.ID, client.Asked{}); err != nil || it.Text("name") != "Acme Lda" {
 		t.Errorf("the one that stayed: %+v, %v", it, err)
 	}
 	if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 0 {
 		t.Errorf("a pair that was parted is listed again: %+v, %v", found, err)
 	}
 
-	twin := s.mustCreate(t, "account", Fields{"name": "Harbour"})
+	twin := s.mustCreate(t, "account", api.Fields{"name": "Harbour"})
 	if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 1 {
 		t.Fatalf("two of one name: %+v, %v", found, err)
 	}

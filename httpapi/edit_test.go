@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
@@ -14,7 +16,7 @@ import (
 // An order and its lines stand or fall together.
 func TestMutations(t *testing.T) {
 	s := newSite(t, nil)
-	s.mustCreate(t, "account", Fields{"id": acme, "name": "Acme", "tags": []string{"red"}})
+	s.mustCreate(t, "account", api.Fields{"id": acme, "name": "Acme", "tags": []string{"red"}})
 	order := `{"op":"create","entity":"order","record":"` + lines + `","fields":{"account":"` + acme + `","order_date":"2026-11-21","number":"X-1"}}`
 	line := `{"op":"create","entity":"order_line","fields":{"order":"` + lines + `","quantity":"2","unit_price":"3.50 EUR"}}`
 	post := func(name, body string, status int, code string, want ...string) {
@@ -47,7 +49,7 @@ func TestMutations(t *testing.T) {
 // Who types an order sees what it comes to before it is saved, by the arithmetic that will count.
 func TestMutations_Try(t *testing.T) {
 	s := newSite(t, nil)
-	s.mustCreate(t, "account", Fields{"id": acme, "name": "Acme"})
+	s.mustCreate(t, "account", api.Fields{"id": acme, "name": "Acme"})
 	ops := func(discount string) string {
 		return `{"ops":[{"op":"create","entity":"order","record":"` + lines + `","fields":{"account":"` + acme + `","order_date":"2026-11-21"}},
 			{"op":"create","entity":"order_line","fields":{"order":"` + lines + `","quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
@@ -61,7 +63,7 @@ func TestMutations_Try(t *testing.T) {
 // A token that is not current is no error: the edit is judged field by field.
 func TestConcurrentEdits(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme", "rating": "cold"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
 	id, token := made.Item.ID, made.Item.Token
 	rid, err := crm.ParseRecordID(id)
 	must(t, err)
@@ -72,12 +74,12 @@ func TestConcurrentEdits(t *testing.T) {
 		return crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rid, Cells: []crm.Input{{Field: e.Field("rating").ID, Value: crm.ChoiceValue("warm")}}}
 	}
 	s.far(base, rating())
-	out, err := s.client.Patch(t.Context(), "account", id, token, Fields{"rating": "hot"}, 0)
+	out, err := s.client.Patch(t.Context(), "account", id, token, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	if out.Outcome == nil || out.Outcome.Kind != "merged" || out.Item.Text("rating") != "hot" {
 		t.Fatalf("a concurrent edit: %+v %s", out.Outcome, out.Record)
 	}
-	list, err := s.client.Attention(t.Context(), Watch{Kind: "conflict", Record: id})
+	list, err := s.client.Attention(t.Context(), client.Watch{Kind: "conflict", Record: id})
 	must(t, err)
 	if len(list.Items) != 1 {
 		t.Fatalf("attention list: %+v", list.Items)
@@ -99,7 +101,7 @@ func TestConcurrentEdits(t *testing.T) {
 		t.Errorf("resolved twice: %v", err)
 	}
 	// Having seen everything, the same author overwrites without a conflict.
-	out, err = s.client.Patch(t.Context(), "account", id, "", Fields{"rating": "cold"}, 0)
+	out, err = s.client.Patch(t.Context(), "account", id, "", api.Fields{"rating": "cold"}, 0)
 	must(t, err)
 	if out.Outcome.Kind != "accepted" {
 		t.Errorf("a later edit: %+v", out.Outcome)
@@ -116,18 +118,18 @@ func entityByID(t *testing.T, s *site, id crm.EntityID) *crm.Entity {
 // A refused edit can be applied again once what it broke is mended.
 func TestAttentionApply(t *testing.T) {
 	s := newSite(t, nil)
-	first := s.mustCreate(t, "user", Fields{"name": "Ana", "email": "ana@example.com"})
-	_, err := s.client.Create(t.Context(), "user", Fields{"name": "Anna", "email": "ANA@example.com"}, 0)
-	if crm.CodeOf(err) != crm.CodeDuplicateKey || OutcomeOf(err) == nil || OutcomeOf(err).Kind != "rejected" {
-		t.Fatalf("a duplicate: %v, outcome %+v", err, OutcomeOf(err))
+	first := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
+	_, err := s.client.Create(t.Context(), "user", api.Fields{"name": "Anna", "email": "ANA@example.com"}, 0)
+	if crm.CodeOf(err) != crm.CodeDuplicateKey || client.OutcomeOf(err) == nil || client.OutcomeOf(err).Kind != "rejected" {
+		t.Fatalf("a duplicate: %v, outcome %+v", err, client.OutcomeOf(err))
 	}
-	list, err := s.client.Attention(t.Context(), Watch{Status: "open", Kind: "rejected"})
+	list, err := s.client.Attention(t.Context(), client.Watch{Status: "open", Kind: "rejected"})
 	must(t, err)
 	a := list.Items[0]
 	if len(list.Items) != 1 || len(a.Ops) != 1 || a.Ops[0].Op != "create" || strings.Join(a.Takes, " ") != "apply dismiss" {
 		t.Fatalf("attention: %+v", list.Items)
 	}
-	_, err = s.client.Patch(t.Context(), "user", first.Item.ID, "", Fields{"email": "ana.old@example.com"}, 0)
+	_, err = s.client.Patch(t.Context(), "user", first.Item.ID, "", api.Fields{"email": "ana.old@example.com"}, 0)
 	must(t, err)
 	done, err := s.client.Resolve(t.Context(), a.ID, "apply", 0)
 	must(t, err)
@@ -141,7 +143,7 @@ func TestAttentionApply(t *testing.T) {
 	}
 	item := "/api/v1/attention/" + a.ID
 	for _, sc := range []scenario{
-		{name: "none open", method: "GET", path: "/api/v1/attention", status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{headerMark: ""}},
+		{name: "none open", method: "GET", path: "/api/v1/attention", status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{api.HeaderMark: ""}},
 		{name: "all", method: "GET", path: "/api/v1/attention?status=all&limit=1", status: 200, want: []string{a.ID}},
 		{name: "bad status", method: "GET", path: "/api/v1/attention?status=shut", status: 400, code: "invalid", want: []string{"open, resolved, dismissed"}},
 		{name: "bad kind", method: "GET", path: "/api/v1/attention?kind=odd", status: 400, code: "invalid"},
@@ -157,11 +159,11 @@ func TestAttentionApply(t *testing.T) {
 
 func TestAttentionDismiss(t *testing.T) {
 	s := newSite(t, nil)
-	_, err := s.client.Create(t.Context(), "account", Fields{}, 0)
+	_, err := s.client.Create(t.Context(), "account", api.Fields{}, 0)
 	if crm.CodeOf(err) != crm.CodeRequired {
 		t.Fatal(err)
 	}
-	list, err := s.client.Attention(t.Context(), Watch{})
+	list, err := s.client.Attention(t.Context(), client.Watch{})
 	must(t, err)
 	item := "/api/v1/attention/" + list.Items[0].ID + "/resolve"
 	s.run(t, scenario{name: "unknown take", method: "POST", path: item, body: `{"take":"both"}`, status: 400, code: "invalid", want: []string{"apply, dismiss"}})
@@ -173,14 +175,14 @@ func TestAttentionDismiss(t *testing.T) {
 // everywhere once the master decides.
 func TestSavedHere(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.hold()
-	out, err := s.client.Patch(t.Context(), "account", made.Item.ID, made.Item.Token, Fields{"rating": "hot"}, 0)
+	out, err := s.client.Patch(t.Context(), "account", made.Item.ID, made.Item.Token, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	if out.Saved != "here" || out.Outcome != nil || out.Item.Text("rating") != "hot" || seqOf(t, out.Item.Token) != out.Seq || out.Mark.Seq != out.Seq {
 		t.Fatalf("saved here: %+v %s mark %+v", out.Written, out.Record, out.Mark)
 	}
-	it, f, err := s.client.Get(t.Context(), "account", made.Item.ID, Asked{Demand: crm.Demand{Level: crm.Session, Session: out.Mark}})
+	it, f, err := s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{Demand: crm.Demand{Level: crm.Session, Session: out.Mark}})
 	must(t, err)
 	if it.Text("rating") != "hot" || f.Pending != 1 || f.Connected {
 		t.Errorf("read own write: %s, %+v", it.Fields["rating"], f)
@@ -188,10 +190,10 @@ func TestSavedHere(t *testing.T) {
 	s.run(t, scenario{name: "waits in vain", method: "PATCH", path: "/api/v1/account/" + made.Item.ID + "?wait=decided&timeout=1ms", body: `{"rating":"cold"}`,
 		status: 202, want: []string{`"saved":"here"`, `"outcome":null`}, wantHeader: map[string]string{"Tradepost-Saved": "here"}})
 	s.run(t, scenario{name: "refused here", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required", notWant: []string{"outcome"}})
-	answered := make(chan Edited)
+	answered := make(chan client.Edited)
 	go func() {
 		defer close(answered)
-		out, err := s.client.Patch(t.Context(), "account", made.Item.ID, "", Fields{"rating": "warm"}, Wait(20*time.Second))
+		out, err := s.client.Patch(t.Context(), "account", made.Item.ID, "", api.Fields{"rating": "warm"}, client.Wait(20*time.Second))
 		if err != nil {
 			t.Error(err)
 		}
@@ -202,7 +204,7 @@ func TestSavedHere(t *testing.T) {
 	if out := <-answered; out.Saved != "everywhere" || out.Outcome == nil || out.Outcome.Kind != "accepted" {
 		t.Errorf("waited: %+v", out.Written)
 	}
-	it, f, err = s.client.Get(t.Context(), "account", made.Item.ID, Asked{})
+	it, f, err = s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{})
 	must(t, err)
 	if it.Text("rating") != "warm" || f.Pending != 0 || seqOf(t, it.Token) != 0 {
 		t.Errorf("after the master: %s %s %+v", it.Fields["rating"], it.Token, f)
@@ -211,7 +213,7 @@ func TestSavedHere(t *testing.T) {
 
 func TestItem_RoundTrip(t *testing.T) {
 	in := `{"_entity":"field","_token":"10-3","entity":16,"id":"` + acme + `","name":"x","set":["a","b"],"sum":{"amount":"1.50","currency":"EUR"},"owner":{"id":"` + none + `","title":"Ana"},"place":{"city":"Köln","country":"DE"},"none":null}`
-	var it Item
+	var it api.Item
 	must(t, json.Unmarshal([]byte(in), &it))
 	if it.Entity != "field" || it.Token != "10-3" || it.ID != acme {
 		t.Errorf("%+v", it)
@@ -223,7 +225,7 @@ func TestItem_RoundTrip(t *testing.T) {
 	}
 	out, err := json.Marshal(it)
 	must(t, err)
-	var again Item
+	var again api.Item
 	must(t, json.Unmarshal(out, &again))
 	if !reflect.DeepEqual(again, it) {
 		t.Errorf("%+v comes back as %+v", it, again)

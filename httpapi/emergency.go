@@ -2,12 +2,12 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -15,18 +15,10 @@ import (
 // headerEmergency says, in answers to somebody who has a role for a while, which, and until when.
 const headerEmergency = "Tradepost-Emergency"
 
-// An EmergencyText asks for a role for a while.
-type EmergencyText struct {
-	Role    string `json:"role"`
-	Reason  string `json:"reason"`
-	Ticket  string `json:"ticket,omitempty"`
-	Minutes int    `json:"minutes,omitempty"` // 60 at most, which 0 means too
-}
-
 // askEmergency answers POST /api/v1/emergencies with an EmergencyText. Where the line is down, so that
 // nobody can approve it, the role is there at once, and everybody is told who has all rights.
 func (s *Server) askEmergency(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	var t EmergencyText
+	var t api.EmergencyText
 	if err := readShape(w, r, shape{"role": &t.Role, "reason": &t.Reason, "ticket": &t.Ticket, "minutes": &t.Minutes}); err != nil {
 		return err
 	}
@@ -94,14 +86,4 @@ func declare(w http.ResponseWriter, emergency *crm.Record) {
 	if rec, ok := w.(*recorder); ok {
 		rec.look.entry.Reason = app.Truncate("emergency " + emergency.ID.String() + " " + rec.look.entry.Reason)
 	}
-}
-
-// AskEmergency asks for a role for a while.
-func (c *Client) AskEmergency(ctx context.Context, t EmergencyText, w Wait) (Edited, error) {
-	return c.edit(ctx, request{method: "POST", path: path("emergencies"), query: w.query(), body: t})
-}
-
-// TurnEmergency approves an emergency of somebody else, or ends one: verb is approve or end.
-func (c *Client) TurnEmergency(ctx context.Context, id, verb string, w Wait) (Edited, error) {
-	return c.edit(ctx, request{method: "POST", path: path("emergencies", id, verb), query: w.query()})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/datafile"
@@ -42,15 +43,15 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request, c Caller) error 
 			return err
 		}
 	}
-	if x.reveal && strings.TrimSpace(r.Header.Get(headerReason)) == "" {
-		return app.Invalid(headerReason, "say in this header why you have to see what is sealed; it is kept with your name")
+	if x.reveal && strings.TrimSpace(r.Header.Get(api.HeaderReason)) == "" {
+		return app.Invalid(api.HeaderReason, "say in this header why you have to see what is sealed; it is kept with your name")
 	}
 	if _, err := s.read(r, c.Actor, func(rd *store.Reader) error { return x.begin(rd, q) }); err != nil {
 		return err
 	}
 	declare(w, x.rd.Emergency())
 	if x.reveal {
-		w.Header().Set("Trailer", headerUnreadable)
+		w.Header().Set("Trailer", api.HeaderUnreadable)
 	}
 	unhurried(w)
 	w.Header().Set("Content-Type", mediaTypes[x.format])
@@ -87,7 +88,7 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request, c Caller) error 
 			panic(http.ErrAbortHandler) // half a file must not look whole
 		}
 		if x.unreadable > 0 {
-			w.Header().Set(headerUnreadable, strconv.Itoa(x.unreadable))
+			w.Header().Set(api.HeaderUnreadable, strconv.Itoa(x.unreadable))
 		}
 		if err != nil || x.list.Cursor == "" {
 			return err
@@ -109,9 +110,6 @@ type exporter struct {
 	scanned    int // records looked at for part
 	unreadable int // sealed values that are damaged, or whose keys are not here
 }
-
-// unreadable stands in a file for a sealed value that cannot be revealed.
-const unreadable = "(unreadable)"
 
 func (x *exporter) begin(rd *store.Reader, q params) error {
 	x.rd = rd
@@ -189,7 +187,7 @@ func (x *exporter) revealed(rd *store.Reader, rec *crm.Record) (*crm.Record, err
 		switch code := crm.CodeOf(err); {
 		case err == nil || code == seal.CodeForgotten:
 		case code == seal.CodeForeign || code == seal.CodeNoKeys && x.keys.Sealing() == nil: // the others can be read
-			text = unreadable
+			text = api.UnreadableCell
 			x.unreadable++
 		default:
 			return nil, err

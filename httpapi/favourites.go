@@ -2,11 +2,11 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -18,7 +18,7 @@ func (s *Server) listFavourites(w http.ResponseWriter, r *http.Request, caller C
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		out := Items[Hit]{Items: []Hit{}}
+		out := api.Items[api.Hit]{Items: []api.Hit{}}
 		e, err := app.EntityOf(rd.Schema(), "favourite")
 		if err != nil {
 			return 0, err
@@ -29,9 +29,9 @@ func (s *Server) listFavourites(w http.ResponseWriter, r *http.Request, caller C
 		}
 		for _, f := range all {
 			id := f.record.ID.String()
-			twice := slices.ContainsFunc(out.Items, func(h Hit) bool { return h.ID == id }) // the two were merged
+			twice := slices.ContainsFunc(out.Items, func(h api.Hit) bool { return h.ID == id }) // the two were merged
 			if !f.record.Deleted && !twice {
-				out.Items = append(out.Items, Hit{ID: id, Entity: f.of.Name, Title: f.of.TitleOf(f.record), Token: rd.Token(f.record).String()})
+				out.Items = append(out.Items, api.Hit{ID: id, Entity: f.of.Name, Title: f.of.TitleOf(f.record), Token: rd.Token(f.record).String()})
 			}
 		}
 		return len(out.Items), p.marshal(out)
@@ -142,19 +142,4 @@ func (s *Server) favourite(w http.ResponseWriter, r *http.Request, caller Caller
 		ed.Intent, ed.shown, ed.one = "favourite."+ed.Ops[0].Kind.String(), []subject{{e, ed.Ops[0].Record}}, true
 		return nil
 	})
-}
-
-// Favourites returns the user's favourites, in the order in which they were added.
-func (c *Client) Favourites(ctx context.Context) ([]Hit, error) {
-	return items[Hit](ctx, c, request{method: "GET", path: path("favourites")})
-}
-
-// AddFavourite makes a record a favourite of the user.
-func (c *Client) AddFavourite(ctx context.Context, entity, id string, w Wait) (Edited, error) {
-	return c.edit(ctx, request{method: "POST", path: path("favourites"), query: w.query(), body: map[string]string{"entity": entity, "record": id}})
-}
-
-// RemoveFavourite makes the record no favourite of the user any more.
-func (c *Client) RemoveFavourite(ctx context.Context, id string, w Wait) (Edited, error) {
-	return c.edit(ctx, request{method: "DELETE", path: path("favourites", id), query: w.query()})
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
@@ -28,25 +29,6 @@ const (
 	ahead    = 4                // parts that may wait for the masters, so that other edits wait for no more
 	patience = 20 * time.Second // with one of them
 )
-
-// A FileText is a file that somebody has attached to a record.
-type FileText struct {
-	ID         string    `json:"id"`
-	Name       string    `json:"name"`
-	Type       string    `json:"type"` // by its content, such as image/png
-	Size       int64     `json:"size"` // bytes
-	SHA256     string    `json:"sha256"`
-	AttachedAt time.Time `json:"attached_at"`
-	AttachedBy string    `json:"attached_by"`
-	Token      string    `json:"token"`
-}
-
-// A Stored says how much of a file is on this node's disk; the next bytes go there.
-type Stored struct {
-	ID   string `json:"id"`
-	At   int64  `json:"at"`
-	Done bool   `json:"done"` // all of it is, and people see it
-}
 
 // A file reads the fields of a record of the entity "file".
 type file struct {
@@ -108,24 +90,24 @@ func (s *Server) listFiles(w http.ResponseWriter, r *http.Request, caller Caller
 		if err != nil {
 			return 1, err
 		}
-		return len(files) + 1, p.marshal(Items[FileText]{Items: files})
+		return len(files) + 1, p.marshal(api.Items[api.FileText]{Items: files})
 	})
 }
 
 // attached returns the files of a record that are whole, the last one first.
-func attached(rd *store.Reader, record crm.RecordID) ([]FileText, error) {
+func attached(rd *store.Reader, record crm.RecordID) ([]api.FileText, error) {
 	files, err := filesOf(rd, record)
 	if err != nil {
 		return nil, err
 	}
-	out := []FileText{}
+	out := []api.FileText{}
 	for _, f := range files {
 		if f.whole() {
-			out = append(out, FileText{ID: f.ID.String(), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
+			out = append(out, api.FileText{ID: f.ID.String(), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
 				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), Token: rd.Token(f.Record).String()})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b FileText) int { return b.AttachedAt.Compare(a.AttachedAt) })
+	slices.SortStableFunc(out, func(a, b api.FileText) int { return b.AttachedAt.Compare(a.AttachedAt) })
 	return out, nil
 }
 
@@ -199,7 +181,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request, caller Caller) e
 	if _, err := s.cfg.App.Commit(r.Context(), caller.Caller, ed.Request); err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusCreated, Stored{ID: ed.Ops[len(ed.Ops)-1].Record.String()})
+	return writeJSON(w, http.StatusCreated, api.Stored{ID: ed.Ops[len(ed.Ops)-1].Record.String()})
 }
 
 // mayAttach returns nil if the roles of whom the Reader is for let him edit the record.
@@ -248,7 +230,7 @@ func (s *Server) sendStored(w http.ResponseWriter, r *http.Request, caller Calle
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, Stored{ID: id.String(), At: min(int64(parts)*catalog.PartSize, f.size()), Done: f.whole()})
+	return writeJSON(w, http.StatusOK, api.Stored{ID: id.String(), At: min(int64(parts)*catalog.PartSize, f.size()), Done: f.whole()})
 }
 
 // storeFile answers PUT /api/v1/file/{id}/content?at=, whose body has bytes of the file from there on,

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
@@ -15,17 +17,17 @@ import (
 // A file comes in pieces, goes on after a break, is seen only when it is whole, and runs nowhere.
 func TestFiles(t *testing.T) {
 	s := newSite(t, func(c *Config) { c.MaxFile = 1 << 20 })
-	account := s.mustCreate(t, "account", Fields{"name": "Harbour"}).Item.ID
+	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
 	content := []byte("<script>alert(1)</script>" + strings.Repeat("tide ", 30_000))
-	head := FileHead{Name: "Größe \"1\".html", Size: int64(len(content)), ModifiedAt: noon}
+	head := client.FileHead{Name: "Größe \"1\".html", Size: int64(len(content)), ModifiedAt: noon}
 
-	var begun Stored
-	post := request{method: "POST", path: path("account", account, "files"), body: head}
-	_, err := s.client.do(t.Context(), post, &begun)
+	var begun api.Stored
+	post := "/api/v1/account/" + account + "/files"
+	err := s.client.Do(t.Context(), "POST", post, head, &begun)
 	must(t, err)
-	put := func(at int, b []byte) (out Stored) {
+	put := func(at int, b []byte) (out api.Stored) {
 		t.Helper()
-		_, err := s.client.do(t.Context(), request{method: "PUT", path: path("file", begun.ID, "content"), query: map[string][]string{"at": {fmt.Sprint(at)}}, body: bytes.NewReader(b)}, &out)
+		err := s.client.Do(t.Context(), "PUT", "/api/v1/file/"+begun.ID+"/content"+fmt.Sprint("?at=", at), bytes.NewReader(b), &out)
 		must(t, err)
 		return out
 	}
@@ -49,7 +51,7 @@ func TestFiles(t *testing.T) {
 	if len(files) != 1 || files[0].Type != "text/html" || files[0].Name != head.Name || files[0].AttachedBy != "ana" {
 		t.Fatalf("files: %+v", files)
 	}
-	resp, err := s.client.open(t.Context(), request{method: "GET", path: path("file", done.ID, "content")})
+	resp, err := s.client.Stream(t.Context(), "/api/v1/file/"+done.ID+"/content")
 	must(t, err)
 	defer resp.Body.Close()
 	for name, want := range map[string]string{"Content-Type": "application/octet-stream", "Content-Security-Policy": sandbox, "X-Content-Type-Options": "nosniff", "Content-Disposition": "attachment; filename*=utf-8''Gr%C3%B6%C3%9Fe%20%221%22.html"} {
@@ -62,7 +64,7 @@ func TestFiles(t *testing.T) {
 		t.Errorf("%d bytes came back of %d: %v", got.Len(), len(content), err)
 	}
 
-	_, err = s.client.Attach(t.Context(), "account", account, FileHead{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
+	_, err = s.client.Attach(t.Context(), "account", account, client.FileHead{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
 	if err == nil || !strings.Contains(err.Error(), "1048576") {
 		t.Errorf("too long a file: %v", err)
 	}
@@ -71,11 +73,11 @@ func TestFiles(t *testing.T) {
 // Half of one file and half of another never become one.
 func TestFiles_GoOnOnlyWithTheSame(t *testing.T) {
 	s := newSite(t, nil)
-	account := s.mustCreate(t, "account", Fields{"name": "Harbour"}).Item.ID
+	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
 	begin := func(head map[string]any) string {
 		t.Helper()
-		var out Stored
-		_, err := s.client.do(t.Context(), request{method: "POST", path: path("account", account, "files"), body: head}, &out)
+		var out api.Stored
+		err := s.client.Do(t.Context(), "POST", "/api/v1/account/"+account+"/files", head, &out)
 		must(t, err)
 		return out.ID
 	}
@@ -98,7 +100,7 @@ func TestFiles_FollowTheirRecord(t *testing.T) {
 	}
 	made := func(actor, path, body string) string {
 		t.Helper()
-		var out Written
+		var out api.Written
 		must(t, json.Unmarshal([]byte(m.do(t, actor, "POST", path, body, 201)), &out))
 		var record struct{ ID string }
 		must(t, json.Unmarshal(out.Record, &record))
@@ -106,7 +108,7 @@ func TestFiles_FollowTheirRecord(t *testing.T) {
 	}
 	his := made("sole@example.com", "/api/v1/account", `{"name":"His","territory":"lis"}`)
 	others := made("system", "/api/v1/account", `{"name":"Others"}`)
-	attach := func(actor, account string, want int) (out Stored) {
+	attach := func(actor, account string, want int) (out api.Stored) {
 		t.Helper()
 		json.Unmarshal([]byte(m.do(t, actor, "POST", "/api/v1/account/"+account+"/files", `{"name":"a.txt","size":5}`, want)), &out)
 		return out

@@ -12,13 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A FollowUpText says how much of a document goes into the next one, and what is to stand there.
-type FollowUpText struct {
-	Lines   Fields `json:"lines,omitempty"`   // quantities by number or id of the line, nil: all that is left of it; none: of all lines
-	Shipped bool   `json:"shipped,omitempty"` // an invoice: only of what has gone out
-	Fields  Fields `json:"fields,omitempty"`  // of what is made
-}
-
 // followUp answers POST /api/v1/{from}/{id}/…, which makes a record of the entity to. The
 // answer shows it, and then what it was made of.
 func (s *Server) followUp(from, to string) handler {

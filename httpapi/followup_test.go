@@ -3,20 +3,22 @@ package httpapi
 import (
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // From the quote to the money, and some of it back, without typing a line twice.
 func TestFollowUp(t *testing.T) {
 	s := newSite(t, nil)
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	net := s.mustCreate(t, "product", Fields{"code": "NET", "name": "Tuna net"}).Item.ID
-	quote := s.mustCreate(t, "quote", Fields{"account": acme, "quote_date": "2026-11-01", "discount": "0.05", "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
-	s.mustCreate(t, "quote_line", Fields{"quote": quote, "line_number": 1, "product": net, "quantity": "3", "unit_price": "33.33 EUR", "tax_rate": "23"})
-	s.mustCreate(t, "quote_line", Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "0.1", "tax_rate": "6"})
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	net := s.mustCreate(t, "product", api.Fields{"code": "NET", "name": "Tuna net"}).Item.ID
+	quote := s.mustCreate(t, "quote", api.Fields{"account": acme, "quote_date": "2026-11-01", "discount": "0.05", "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
+	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 1, "product": net, "quantity": "3", "unit_price": "33.33 EUR", "tax_rate": "23"})
+	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "0.1", "tax_rate": "6"})
 
 	// next makes the next document and returns it.
-	next := func(got Mutated, err error) *Item {
+	next := func(got client.Mutated, err error) *api.Item {
 		t.Helper()
 		must(t, err)
 		if len(got.Items) != 2 || got.Outcome == nil || got.Outcome.Kind != "accepted" {
@@ -24,7 +26,7 @@ func TestFollowUp(t *testing.T) {
 		}
 		return got.Items[0]
 	}
-	want := func(it *Item, fields ...string) {
+	want := func(it *api.Item, fields ...string) {
 		t.Helper()
 		for i := 0; i < len(fields); i += 2 {
 			if have := it.Text(fields[i]); have != fields[i+1] {
@@ -32,23 +34,23 @@ func TestFollowUp(t *testing.T) {
 			}
 		}
 	}
-	now := func(entity, id string) *Item {
+	now := func(entity, id string) *api.Item {
 		t.Helper()
-		it, _, err := s.client.Get(t.Context(), entity, id, Asked{})
+		it, _, err := s.client.Get(t.Context(), entity, id, client.Asked{})
 		must(t, err)
 		return &it
 	}
 
-	order := next(s.client.Order(t.Context(), quote, FollowUpText{Fields: Fields{"purchase_order": "4711", "required_date": "2026-11-20"}}, 0))
+	order := next(s.client.Order(t.Context(), quote, api.FollowUpText{Fields: api.Fields{"purchase_order": "4711", "required_date": "2026-11-20"}}, 0))
 	want(order, "status", "confirmed", "total", "125.89 EUR", "purchase_order", "4711", "quote", quote, "shipping_address", "Porto", "order_date", "2026-11-21")
 	want(now("quote", quote), "status", "closed_accepted", "total", "125.89 EUR")
 
-	first := next(s.client.Ship(t.Context(), order.ID, FollowUpText{Lines: Fields{"1": 2}, Fields: Fields{"carrier": "CTT", "tracking_number": "RR1"}}, 0))
+	first := next(s.client.Ship(t.Context(), order.ID, api.FollowUpText{Lines: api.Fields{"1": 2}, Fields: api.Fields{"carrier": "CTT", "tracking_number": "RR1"}}, 0))
 	want(first, "status", "in_transit", "tracking_number", "RR1", "shipping_address", "Porto")
-	bill := next(s.client.Invoice(t.Context(), order.ID, FollowUpText{Shipped: true, Fields: Fields{"due_date": "2026-12-21"}}, 0))
+	bill := next(s.client.Invoice(t.Context(), order.ID, api.FollowUpText{Shipped: true, Fields: api.Fields{"due_date": "2026-12-21"}}, 0))
 	want(bill, "total", "77.90 EUR", "due_date", "2026-12-21", "purchase_order", "4711")
 	want(now("order", order.ID), "shipment_status", "partly", "invoice_status", "partly")
-	again := FollowUpText{Lines: Fields{"2": "0.5"}}
+	again := api.FollowUpText{Lines: api.Fields{"2": "0.5"}}
 	next(s.client.Ship(t.Context(), order.ID, again, 0))
 	if _, err := s.client.Ship(t.Context(), order.ID, again, 0); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("half a case, asked for twice: %v", err)
@@ -59,27 +61,27 @@ func TestFollowUp(t *testing.T) {
 		t.Errorf("an order that is partly shipped: %+v", o)
 	}
 
-	next(s.client.Ship(t.Context(), order.ID, FollowUpText{}, 0))
-	rest := next(s.client.Invoice(t.Context(), order.ID, FollowUpText{Shipped: true}, 0))
+	next(s.client.Ship(t.Context(), order.ID, api.FollowUpText{}, 0))
+	rest := next(s.client.Invoice(t.Context(), order.ID, api.FollowUpText{Shipped: true}, 0))
 	want(rest, "total", "47.99 EUR")
 	want(now("order", order.ID), "status", "shipped", "shipment_status", "all", "invoice_status", "all", "shipped_date", "2026-11-21")
 
-	s.mustCreate(t, "payment", Fields{"invoice": bill.ID, "payment_date": "2026-11-21", "amount": "77.90 EUR"})
+	s.mustCreate(t, "payment", api.Fields{"invoice": bill.ID, "payment_date": "2026-11-21", "amount": "77.90 EUR"})
 	want(now("invoice", bill.ID), "payment_status", "settled")
-	back := next(s.client.Credit(t.Context(), rest.ID, FollowUpText{Lines: Fields{"2": nil}}, 0))
+	back := next(s.client.Credit(t.Context(), rest.ID, api.FollowUpText{Lines: api.Fields{"2": nil}}, 0))
 	want(back, "total", "9.05 EUR", "status", "issued")
 	want(now("invoice", rest.ID), "credited", "9.05 EUR", "balance", "38.94 EUR", "payment_status", "partly_paid")
 
-	if _, err := s.client.Order(t.Context(), quote, FollowUpText{}, 0); crm.CodeOf(err) != crm.CodeExists {
+	if _, err := s.client.Order(t.Context(), quote, api.FollowUpText{}, 0); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("a second order of the quote: %v", err)
 	}
 }
 
 func TestFollowUp_Refuses(t *testing.T) {
 	s := newSite(t, nil)
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	order := s.mustCreate(t, "order", Fields{"account": acme, "order_date": "2026-11-01", "status": "confirmed"}).Item.ID
-	s.mustCreate(t, "order_line", Fields{"order": order, "line_number": 1, "quantity": "3"})
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	order := s.mustCreate(t, "order", api.Fields{"account": acme, "order_date": "2026-11-01", "status": "confirmed"}).Item.ID
+	s.mustCreate(t, "order_line", api.Fields{"order": order, "line_number": 1, "quantity": "3"})
 	path := "/api/v1/order/" + order
 	for _, c := range []scenario{
 		{name: "no order", path: "/api/v1/order/" + none + "/ship", body: `{}`, status: 404, code: "not_found"},

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -54,10 +56,10 @@ func FuzzHeaders(f *testing.F) {
 		f.Add(seed, seed, seed)
 	}
 	f.Fuzz(func(t *testing.T, level, session, match string) {
-		h := http.Header{headerConsistency: {level}, headerSession: {session}, "If-Match": {match}}
+		h := http.Header{api.HeaderConsistency: {level}, api.HeaderSession: {session}, "If-Match": {match}}
 		if d, err := parseDemand(h); err == nil {
 			again := http.Header{}
-			formatDemand(again, d)
+			api.SetDemand(again, d)
 			back, err := parseDemand(again)
 			if d.Level == crm.Local {
 				d.Session = crm.Mark{}
@@ -119,7 +121,7 @@ func TestNaughtyStrings(t *testing.T) {
 		text, err := base64.StdEncoding.DecodeString(encoded)
 		must(t, err)
 		whole += b2i(utf8.Valid(text)) // the collection breaks long strings anywhere
-		made, err := s.client.Create(t.Context(), "account", Fields{"name": "x", "description": string(text)}, 0)
+		made, err := s.client.Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
 		if err != nil {
 			if code := crm.CodeOf(err); code != crm.CodeInvalid && code != crm.CodeTooLarge {
 				t.Errorf("%q: %v", text, err)
@@ -127,7 +129,7 @@ func TestNaughtyStrings(t *testing.T) {
 			continue
 		}
 		stored++
-		it, _, err := s.client.Get(t.Context(), "account", made.Item.ID, Asked{})
+		it, _, err := s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{})
 		must(t, err)
 		if got, want := it.Text("description"), strings.TrimSpace(string(text)); got != want {
 			t.Errorf("%q came back as %q", want, got)

@@ -7,65 +7,29 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-)
-
-// The headers of this API, in canonical form.
-const (
-	headerMark        = "Tradepost-Mark"      // the position an answer was given from: timeline.rev.node.seq
-	headerAsOf        = "Tradepost-As-Of"     // when the master was there, RFC 3339; absent if never known
-	headerStaleness   = "Tradepost-Staleness" // seconds since then
-	headerPending     = "Tradepost-Pending"   // this node's edits that the master has not decided
-	headerConnected   = "Tradepost-Connected" // whether the node hears from a master
-	headerConsistency = "Tradepost-Consistency"
-	headerSession     = "Tradepost-Session"
-	headerRequestID   = "Tradepost-Request-Id"
-	headerUnreadable  = "Tradepost-Unreadable" // behind an export: how many sealed values could not be revealed
 )
 
 // MaxBounded is the largest max of a bounded read.
 const MaxBounded = 24 * time.Hour
 
-// AppendMark appends "timeline.rev.node.seq".
-func AppendMark(dst []byte, m crm.Mark) []byte {
-	dst = append(strconv.AppendUint(dst, m.Timeline, 10), '.')
-	dst = append(strconv.AppendUint(dst, uint64(m.Rev), 10), '.')
-	dst = append(strconv.AppendUint(dst, uint64(m.Node), 10), '.')
-	return strconv.AppendUint(dst, uint64(m.Seq), 10)
-}
-
-// ParseMark reads what AppendMark wrote.
-func ParseMark(s string) (crm.Mark, error) {
-	parts := strings.Split(s, ".")
-	var n [4]uint64
-	for i, bits := range [4]int{64, 63, 32, 63} {
-		var err error
-		if len(parts) == len(n) {
-			n[i], err = strconv.ParseUint(parts[i], 10, bits)
-		}
-		if len(parts) != len(n) || err != nil {
-			return crm.Mark{}, app.Invalid(headerMark, "%q is not a mark such as 1.1204.3.17; take it from the header %s of an answer", app.Truncate(s), headerMark)
-		}
-	}
-	return crm.Mark{Timeline: n[0], Rev: crm.Rev(n[1]), Node: crm.NodeID(n[2]), Seq: crm.Seq(n[3])}, nil
-}
-
 // parseDemand reads the two headers that say what a read must have seen. A
 // session mark alone asks for a session read.
 func parseDemand(h http.Header) (crm.Demand, error) {
-	level, session := h.Get(headerConsistency), h.Get(headerSession)
+	level, session := h.Get(api.HeaderConsistency), h.Get(api.HeaderSession)
 	d := crm.Demand{Level: crm.Local}
 	if session != "" {
 		var err error
-		if d.Session, err = ParseMark(session); err != nil {
-			return crm.Demand{}, app.Invalid(headerSession, "%s", crmMessage(err))
+		if d.Session, err = api.ParseMark(session); err != nil {
+			return crm.Demand{}, app.Invalid(api.HeaderSession, "%s", crmMessage(err))
 		}
 		d.Level = crm.Session
 	}
 	name, param, _ := strings.Cut(level, ";")
 	name, param = strings.TrimSpace(name), strings.TrimSpace(param)
 	if name != string(crm.Bounded) && param != "" {
-		return crm.Demand{}, app.Invalid(headerConsistency, "only bounded takes a parameter")
+		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "only bounded takes a parameter")
 	}
 	switch crm.Level(name) {
 	case "":
@@ -73,12 +37,12 @@ func parseDemand(h http.Header) (crm.Demand, error) {
 		d.Level = crm.Level(name)
 	case crm.Session:
 		if session == "" {
-			return crm.Demand{}, app.Invalid(headerSession, "a session read names a mark; take it from the header %s of an answer", headerMark)
+			return crm.Demand{}, app.Invalid(api.HeaderSession, "a session read names a mark; take it from the header %s of an answer", api.HeaderMark)
 		}
 	case crm.Bounded:
 		return parseBounded(d, param)
 	default:
-		return crm.Demand{}, app.Invalid(headerConsistency, "%q is not local, session, bounded;max=5s or leader", app.Truncate(level))
+		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "%q is not local, session, bounded;max=5s or leader", app.Truncate(level))
 	}
 	return d, nil
 }
@@ -87,25 +51,10 @@ func parseBounded(d crm.Demand, param string) (crm.Demand, error) {
 	text, ok := strings.CutPrefix(param, "max=")
 	age, err := time.ParseDuration(text)
 	if !ok || err != nil || age <= 0 || age > MaxBounded {
-		return crm.Demand{}, app.Invalid(headerConsistency, "a bounded read says how old its answer may be, as bounded;max=5s, and at most %s", MaxBounded)
+		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "a bounded read says how old its answer may be, as bounded;max=5s, and at most %s", MaxBounded)
 	}
 	d.Level, d.MaxStale = crm.Bounded, age
 	return d, nil
-}
-
-// formatDemand writes what parseDemand reads.
-func formatDemand(h http.Header, d crm.Demand) {
-	switch d.Level {
-	case "", crm.Local:
-		return
-	case crm.Bounded:
-		h.Set(headerConsistency, "bounded;max="+d.MaxStale.String())
-	default:
-		h.Set(headerConsistency, string(d.Level))
-	}
-	if d.Session != (crm.Mark{}) {
-		h.Set(headerSession, string(AppendMark(nil, d.Session)))
-	}
 }
 
 // parseIfMatch reads the token that an edit's author had seen; nil means what
@@ -154,29 +103,19 @@ func (b *headerBlock) set(h http.Header) {
 
 // freshness appends the headers that say what an answer was read from.
 func (b *headerBlock) freshness(f crm.Freshness, now time.Time) {
-	b.text = AppendMark(b.text, f.Mark)
-	b.end(headerMark)
+	b.text = api.AppendMark(b.text, f.Mark)
+	b.end(api.HeaderMark)
 	if !f.AsOf.IsZero() {
 		b.text = f.AsOf.UTC().AppendFormat(b.text, "2006-01-02T15:04:05.000Z")
-		b.end(headerAsOf)
+		b.end(api.HeaderAsOf)
 		b.text = strconv.AppendFloat(b.text, staleness(f, now).Seconds(), 'f', 3, 64)
-		b.end(headerStaleness)
+		b.end(api.HeaderStaleness)
 	}
 	b.text = strconv.AppendInt(b.text, int64(f.Pending), 10)
-	b.end(headerPending)
+	b.end(api.HeaderPending)
 	b.text = strconv.AppendBool(b.text, f.Connected)
-	b.end(headerConnected)
+	b.end(api.HeaderConnected)
 }
 
 // staleness is how long ago the master was where f is, 0 if f is of the future.
 func staleness(f crm.Freshness, now time.Time) time.Duration { return max(0, now.Sub(f.AsOf)) }
-
-// parseFreshness reads what the block wrote.
-func parseFreshness(h http.Header) crm.Freshness {
-	var f crm.Freshness
-	f.Mark, _ = ParseMark(h.Get(headerMark))
-	f.AsOf, _ = time.Parse(time.RFC3339Nano, h.Get(headerAsOf))
-	f.Pending, _ = strconv.Atoi(h.Get(headerPending))
-	f.Connected = h.Get(headerConnected) == "true"
-	return f
-}

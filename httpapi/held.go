@@ -6,19 +6,10 @@ import (
 	"strconv"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Held says what lies on the disk of a replica: what somebody has who carries it off.
-type Held struct {
-	Node        crm.NodeID     `json:"node"`
-	Site        string         `json:"site"`
-	Territories []string       `json:"territories"` // codes
-	Records     map[string]int `json:"records"`     // by entity, in plain text but for sealed fields
-	Sealed      int            `json:"sealed"`      // values, which need keys that are not on the disk
-	Users       int            `json:"users"`       // whose credentials every node has, hashed
-}
 
 // held answers GET /api/v1/nodes/{node}/held. It reads all records.
 func (s *Server) held(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -107,15 +98,15 @@ func keptBy(rd *store.Reader, n crm.NodeID, site *crm.Record) (codes []string, e
 	return codes, err
 }
 
-func heldBy(rd *store.Reader, n crm.NodeID) (Held, error) {
-	out := Held{Node: n, Records: map[string]int{}}
+func heldBy(rd *store.Reader, n crm.NodeID) (api.Held, error) {
+	out := api.Held{Node: n, Records: map[string]int{}}
 	var held []crm.TerritoryID
 	var err error
 	if out.Site, held, out.Territories, err = territoriesOf(rd, n); err != nil {
 		return out, err
 	}
 	for _, name := range rd.Schema().Names() {
-		if err := out.count(rd, rd.Schema().Entity(name), held); err != nil {
+		if err := countHeld(&out, rd, rd.Schema().Entity(name), held); err != nil {
 			return out, err
 		}
 	}
@@ -123,7 +114,7 @@ func heldBy(rd *store.Reader, n crm.NodeID) (Held, error) {
 	return out, nil
 }
 
-func (h *Held) count(rd *store.Reader, e *crm.Entity, held []crm.TerritoryID) error {
+func countHeld(h *api.Held, rd *store.Reader, e *crm.Entity, held []crm.TerritoryID) error {
 	for rec, err := range rd.Scan(e) {
 		if err != nil {
 			return err

@@ -2,39 +2,15 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Step is something that was done to a record, or that somebody wanted to do to it and
-// that waits for a person or has lost.
-type Step struct {
-	Kind    string          `json:"kind"` // created, changed, deleted, restored; merged, parted; conflict, parked, rejected
-	At      time.Time       `json:"at"`   // when its author did it
-	By      string          `json:"by"`
-	Node    crm.NodeID      `json:"node,omitempty"` // where; with Seq it names the edit
-	Seq     crm.Seq         `json:"seq,omitempty"`
-	Pending bool            `json:"pending,omitempty"` // no master has decided it
-	Field   string          `json:"field,omitempty"`
-	Label   string          `json:"label,omitempty"` // what people call the field
-	From    json.RawMessage `json:"from,omitempty"`  // links with a title; left out if it is not known any more
-	To      json.RawMessage `json:"to,omitempty"`    // of a conflict: the value that lost; of a merge: the other record's title
-	Status  string          `json:"status,omitempty"`
-	Item    string          `json:"item,omitempty"` // of the attention list
-}
-
-// A RecordHistory is what this node knows of a record's past.
-type RecordHistory struct {
-	Items []Step     `json:"items"`           // the newest first
-	Since *time.Time `json:"since,omitempty"` // what is older than this is not kept here; nil: all is
-}
 
 // history answers GET /api/v1/{entity}/{id}/history, also of a deleted record.
 func (s *Server) history(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -62,12 +38,12 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request, caller Caller) 
 	})
 }
 
-func stepOf(kind string, s crm.Stamp) Step {
-	return Step{Kind: kind, At: s.HLC.Time(), By: s.Actor, Node: s.Node, Seq: s.Seq, Pending: s.Rev == crm.Pending}
+func stepOf(kind string, s crm.Stamp) api.Step {
+	return api.Step{Kind: kind, At: s.HLC.Time(), By: s.Actor, Node: s.Node, Seq: s.Seq, Pending: s.Rev == crm.Pending}
 }
 
-func historyOf(rd *store.Reader, e *crm.Entity, rec *crm.Record, past []*crm.Record) (RecordHistory, error) {
-	out := RecordHistory{Items: []Step{}}
+func historyOf(rd *store.Reader, e *crm.Entity, rec *crm.Record, past []*crm.Record) (api.RecordHistory, error) {
+	out := api.RecordHistory{Items: []api.Step{}}
 	v := &view{rd: rd, every: true}
 	for _, st := range crm.History(rec, past) {
 		item := stepOf(string(st.Kind), st.Stamp)
@@ -91,19 +67,19 @@ func historyOf(rd *store.Reader, e *crm.Entity, rec *crm.Record, past []*crm.Rec
 		at := oldest.Stamp.HLC.Time()
 		out.Since = &at
 	}
-	if err := out.addMerges(rd, e, rec); err != nil {
+	if err := addMerges(&out, rd, e, rec); err != nil {
 		return out, err
 	}
-	if err := out.addAttention(rd, rec); err != nil {
+	if err := addAttention(&out, rd, rec); err != nil {
 		return out, err
 	}
-	slices.SortStableFunc(out.Items, func(a, b Step) int { return b.At.Compare(a.At) })
+	slices.SortStableFunc(out.Items, func(a, b api.Step) int { return b.At.Compare(a.At) })
 	return out, v.err
 }
 
 // addMerges adds what was merged into the record, which explains values that nobody has
 // entered there, and what was parted from it again.
-func (h *RecordHistory) addMerges(rd *store.Reader, of *crm.Entity, rec *crm.Record) error {
+func addMerges(h *api.RecordHistory, rd *store.Reader, of *crm.Entity, rec *crm.Record) error {
 	e := rd.Schema().EntityByID(crm.EntityMerge)
 	for m, err := range rd.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(rec.ID.String())) {
 		if err != nil {
@@ -140,7 +116,7 @@ func titleOf(e *crm.Entity, rec, merge *crm.Record) string {
 }
 
 // addAttention adds what was not to be, or not at once.
-func (h *RecordHistory) addAttention(rd *store.Reader, rec *crm.Record) error {
+func addAttention(h *api.RecordHistory, rd *store.Reader, rec *crm.Record) error {
 	e := rd.Schema().EntityByID(crm.EntityAttention)
 	for note, err := range rd.Having(e, e.FieldByID(crm.AttentionRecord), crm.TextValue(rec.ID.String())) {
 		if err != nil {
@@ -153,7 +129,7 @@ func (h *RecordHistory) addAttention(rd *store.Reader, rec *crm.Record) error {
 		if a.Kind == "duplicate" {
 			continue
 		}
-		item := Step{Kind: a.Kind, At: a.CreatedAt, By: a.Actor, Node: a.Node, Seq: a.Seq, Field: a.Field, Label: a.Label, Status: a.Status, Item: a.ID}
+		item := api.Step{Kind: a.Kind, At: a.CreatedAt, By: a.Actor, Node: a.Node, Seq: a.Seq, Field: a.Field, Label: a.Label, Status: a.Status, Item: a.ID}
 		if a.Lost != nil {
 			item.To, item.By = a.Lost.Value, cmp.Or(a.Lost.Actor, a.Actor)
 			if a.Lost.At != nil {
@@ -163,11 +139,4 @@ func (h *RecordHistory) addAttention(rd *store.Reader, rec *crm.Record) error {
 		h.Items = append(h.Items, item)
 	}
 	return nil
-}
-
-// History returns what the node knows of a record's past.
-func (c *Client) History(ctx context.Context, entity, id string) (RecordHistory, error) {
-	var out RecordHistory
-	_, err := c.do(ctx, request{method: "GET", path: path(entity, id, "history")}, &out)
-	return out, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/insider"
 )
@@ -100,24 +101,15 @@ func (s *Server) tellOthersOf(ctx context.Context, op crm.Op) {
 	}
 }
 
-// A Watched is what somebody has seen in this hour at a node.
-type Watched struct {
-	Actor    string `json:"actor"`
-	Shown    int    `json:"shown"`
-	Exported int    `json:"exported,omitempty"`
-	Usual    int    `json:"usual,omitempty"` // above which it is unusual for him; left out while too little is known
-	State    string `json:"state"`           // nothing, alert, step_up or block
-}
-
 // listWatched answers GET /api/v1/insider.
 func (s *Server) listWatched(w http.ResponseWriter, r *http.Request, _ Caller) error {
 	if _, err := readParams(r); err != nil {
 		return err
 	}
-	out := Items[Watched]{Items: []Watched{}}
+	out := api.Items[api.Watched]{Items: []api.Watched{}}
 	if s.guard.watch != nil {
 		for _, a := range s.guard.watch.Standings(s.now()) {
-			out.Items = append(out.Items, Watched{a.Actor, a.Shown, a.Exported, a.Usual, a.Verdict.String()})
+			out.Items = append(out.Items, api.Watched{Actor: a.Actor, Shown: a.Shown, Exported: a.Exported, Usual: a.Usual, State: a.Verdict.String()})
 		}
 	}
 	return writeJSON(w, http.StatusOK, out)
@@ -131,15 +123,4 @@ func (s *Server) lift(w http.ResponseWriter, r *http.Request, _ Caller) error {
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
-}
-
-// Watched returns what people have seen at the node in this hour, who has seen most first.
-func (c *Client) Watched(ctx context.Context) ([]Watched, error) {
-	return items[Watched](ctx, c, request{method: "GET", path: path("insider")})
-}
-
-// Lift lets somebody go on whom the node holds up.
-func (c *Client) Lift(ctx context.Context, actor string) error {
-	_, err := c.do(ctx, request{method: "POST", path: path("insider", actor, "lift")}, nil)
-	return err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/insider"
 )
 
@@ -52,7 +53,7 @@ func TestInsider(t *testing.T) {
 	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention?kind=alert", "", 200); strings.Count(answer, `"actor":"sales@example.com"`) != 2 || !strings.Contains(answer, "different records in this hour") {
 		t.Errorf("the auditor is told %s", answer)
 	}
-	var list struct{ Items []Watched }
+	var list struct{ Items []api.Watched }
 	must(t, json.Unmarshal([]byte(m.do(t, "admin@example.com", "GET", "/api/v1/insider", "", 200)), &list))
 	if len(list.Items) == 0 || list.Items[0].Actor != "sales@example.com" || list.Items[0].State != "block" {
 		t.Errorf("watched: %+v", list.Items)
@@ -77,7 +78,7 @@ func BenchmarkInsider(b *testing.B) {
 				}
 			})
 			for i := range 50 {
-				s.mustCreate(b, "account", Fields{"name": fmt.Sprintf("Customer %02d", i)})
+				s.mustCreate(b, "account", api.Fields{"name": fmt.Sprintf("Customer %02d", i)})
 			}
 			for b.Loop() {
 				w := httptest.NewRecorder()

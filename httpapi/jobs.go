@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/jobs"
 )
 
@@ -72,7 +72,7 @@ func (s *Server) listJobs(w http.ResponseWriter, r *http.Request, caller Caller)
 	if err != nil {
 		return err
 	}
-	list := slices.DeleteFunc(s.cfg.Jobs.List(), func(j jobs.Job) bool { return limited && j.Actor != caller.Actor })
+	list := slices.DeleteFunc(s.cfg.Jobs.List(), func(j api.Job) bool { return limited && j.Actor != caller.Actor })
 	return writeJSON(w, http.StatusOK, map[string]any{"items": list})
 }
 
@@ -122,7 +122,7 @@ func (s *Server) getJob(w http.ResponseWriter, r *http.Request, _ Caller) error 
 }
 
 // readSpec reads what an import is to do.
-func readSpec(w http.ResponseWriter, r *http.Request) (spec datafile.Spec, dry bool, err error) {
+func readSpec(w http.ResponseWriter, r *http.Request) (spec api.ImportSpec, dry bool, err error) {
 	into := shape{"dry_run": &dry}
 	v := reflect.ValueOf(&spec).Elem()
 	for i := range v.NumField() {
@@ -139,7 +139,7 @@ func memberName(f reflect.StructField) string {
 // importSchema describes what readSpec reads.
 func importSchema() object {
 	properties := object{"dry_run": object{"type": "boolean", "description": "only count what would be done"}}
-	for f := range reflect.TypeFor[datafile.Spec]().Fields() {
+	for f := range reflect.TypeFor[api.ImportSpec]().Fields() {
 		switch f.Type.Kind() {
 		case reflect.Bool:
 			properties[memberName(f)] = object{"type": "boolean"}
@@ -168,7 +168,7 @@ func (s *Server) survey(w http.ResponseWriter, r *http.Request, _ Caller) error 
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, plan.Finding)
+	return writeJSON(w, http.StatusOK, plan.FileProfile)
 }
 
 // Bounds of what is shown of a file.
@@ -255,7 +255,7 @@ func (s *Server) startJob(w http.ResponseWriter, r *http.Request, caller Caller)
 }
 
 // turnJob answers POST /api/v1/jobs/{id}/ACTION.
-func (s *Server) turnJob(turn func(j *jobs.Jobs, id int, actor string) (jobs.Job, error)) handler {
+func (s *Server) turnJob(turn func(j *jobs.Jobs, id int, actor string) (api.Job, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request, caller Caller) error {
 		id, err := jobID(r)
 		if err != nil {

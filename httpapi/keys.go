@@ -5,33 +5,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/seal"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A KeysText says which keys of sealed fields a node has.
-type KeysText struct {
-	Ready     bool       `json:"ready"`           // values can be sealed and revealed here
-	Forgotten int        `json:"forgotten"`       // records whose keys are destroyed
-	Roots     []RootText `json:"roots,omitempty"` // oldest first
-}
-
-// A RootText is one generation of keys.
-type RootText struct {
-	ID      seal.RootID `json:"id"`
-	From    time.Time   `json:"from"`           // values are sealed under it from then on
-	Current bool        `json:"current"`        // until there is a newer one
-	Part    int         `json:"part,omitempty"` // in how many territories; left out: in all
-	Dropped bool        `json:"dropped,omitempty"`
-}
-
 // KeysOf describes a keyring.
-func KeysOf(r *seal.Ring, now time.Time) KeysText {
-	out := KeysText{Ready: r.Current(now) != nil, Forgotten: r.Forgotten()}
+func KeysOf(r *seal.Ring, now time.Time) api.KeysText {
+	out := api.KeysText{Ready: r.Current(now) != nil, Forgotten: r.Forgotten()}
 	for i, x := range r.Roots() {
 		current := !x.Dropped() && x.From <= now.UnixMilli() && !slices.ContainsFunc(r.Roots()[i+1:], func(y *seal.Root) bool { return y.Only == nil && y.From <= now.UnixMilli() })
-		out.Roots = append(out.Roots, RootText{ID: x.ID, From: time.UnixMilli(x.From).UTC(), Current: current, Part: len(x.Only), Dropped: x.Dropped()})
+		out.Roots = append(out.Roots, api.RootText{ID: uint32(x.ID), From: time.UnixMilli(x.From).UTC(), Current: current, Part: len(x.Only), Dropped: x.Dropped()})
 	}
 	return out
 }
@@ -69,19 +54,13 @@ func (s *Server) rotateKeys(w http.ResponseWriter, r *http.Request, caller Calle
 	return writeJSON(w, http.StatusOK, KeysOf(s.cfg.Keys.Ring(), s.now()))
 }
 
-// An Escrow is the keyring, encrypted for one recipient.
-type Escrow struct {
-	Recipient string `json:"recipient"`
-	Keys      string `json:"keys"`
-}
-
 // exportKeys answers POST /api/v1/keys/export.
 func (s *Server) exportKeys(w http.ResponseWriter, r *http.Request, _ Caller) error {
 	in, err := readObject(w, r)
 	if err != nil {
 		return err
 	}
-	var out Escrow
+	var out api.Escrow
 	if err := (shape{"recipient": &out.Recipient}).fill(in); err != nil {
 		return err
 	}

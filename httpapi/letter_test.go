@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/mail/mailtest"
 )
@@ -33,7 +34,7 @@ func TestInvite_ByMail(t *testing.T) {
 	}
 	sink := d.posted(t)
 	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"locale":"sk-SK"}`, 200)
-	var in Invitation
+	var in api.Invitation
 	must(t, json.Unmarshal([]byte(invite(201)), &in))
 	l := sink.Next(t)
 	if in.Path != "" || in.SentTo != "ana@example.com" || l.To != "ana@example.com" || !strings.Contains(l.Subject, "Acme") || !strings.HasPrefix(l.Text, "Dobrý deň, ana") {

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/meter"
 )
@@ -108,7 +109,7 @@ func (m *metrics) ofRoute(rt route, role string) *routeMetrics {
 
 func (m *routeMetrics) observe(w *recorder, took time.Duration, traceID string) {
 	class := m[min(max(w.status/100, 1), 5)-1]
-	if w.look.entry.Outcome == string(CodeNotServing) { // a drain must not use up the error budget
+	if w.look.entry.Outcome == string(api.CodeNotServing) { // a drain must not use up the error budget
 		class.other.Inc()
 	} else {
 		class.answered.Inc()

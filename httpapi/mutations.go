@@ -7,25 +7,10 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A MutationText is an edit of any number of records that stands or falls whole.
-type MutationText struct {
-	Intent string       `json:"intent"` // "order.create": for the audit trail
-	Ops    []crm.OpText `json:"ops"`    // Seen absent: what the node shows now; Record absent in a create: a new one
-	Guards []GuardText  `json:"guards,omitempty"`
-}
-
-// A GuardText is a condition on decided state; see crm.Guard.
-type GuardText struct {
-	Kind   string          `json:"kind"` // equals, exists, absent, at-least or at-most
-	Entity string          `json:"entity"`
-	Record string          `json:"record"`
-	Field  string          `json:"field,omitempty"`
-	Value  json.RawMessage `json:"value,omitempty"`
-}
 
 var guardKinds = map[string]crm.GuardKind{"equals": crm.GuardEquals, "exists": crm.GuardExists, "absent": crm.GuardAbsent,
 	"at-least": crm.GuardAtLeast, "at-most": crm.GuardAtMost}
@@ -37,12 +22,6 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, caller Caller) e
 		return err
 	}
 	return s.write(w, r, caller, func(rd *store.Reader, ed *edit) error { return s.fillMutation(rd, m, ed) })
-}
-
-// A Trial is what an edit would make of the records that it changes, and of those that follow from
-// them, such as the totals of an order. What its author does not see is left out.
-type Trial struct {
-	Records []json.RawMessage `json:"records"`
 }
 
 // try answers POST /api/v1/mutations/try: what the edit would do, or why it is refused.
@@ -59,7 +38,7 @@ func (s *Server) try(w http.ResponseWriter, r *http.Request, caller Caller) erro
 	if err != nil {
 		return err
 	}
-	out := Trial{Records: []json.RawMessage{}}
+	out := api.Trial{Records: []json.RawMessage{}}
 	_, err = s.readAs(r.Context(), caller.Actor, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		for _, rec := range dec.Writes {
 			e := rd.Schema().EntityByID(rec.Entity)
@@ -82,8 +61,8 @@ func (s *Server) try(w http.ResponseWriter, r *http.Request, caller Caller) erro
 	return writeJSON(w, http.StatusOK, out)
 }
 
-func readMutation(w http.ResponseWriter, r *http.Request) (MutationText, error) {
-	m := MutationText{}
+func readMutation(w http.ResponseWriter, r *http.Request) (api.MutationText, error) {
+	m := api.MutationText{}
 	var ops, guards []json.RawMessage
 	if err := readShape(w, r, shape{"intent": &m.Intent, "ops": &ops, "guards": &guards}); err != nil {
 		return m, err
@@ -102,7 +81,7 @@ func readMutation(w http.ResponseWriter, r *http.Request) (MutationText, error) 
 		m.Ops = append(m.Ops, op)
 	}
 	for i, raw := range guards {
-		var g GuardText
+		var g api.GuardText
 		in, err := members("guard", raw)
 		if err == nil {
 			err = shape{"kind": &g.Kind, "entity": &g.Entity, "record": &g.Record, "field": &g.Field, "value": &g.Value}.fill(in)
@@ -139,7 +118,7 @@ func readOp(raw json.RawMessage) (crm.OpText, error) {
 }
 
 // fillMutation makes the edit from its text.
-func (s *Server) fillMutation(rd *store.Reader, m MutationText, ed *edit) error {
+func (s *Server) fillMutation(rd *store.Reader, m api.MutationText, ed *edit) error {
 	ed.Intent = m.Intent
 	for i, text := range m.Ops {
 		e, op, err := s.parseOp(rd, text)
@@ -215,7 +194,7 @@ func guardable(rd *store.Reader, g crm.Guard) error {
 	return err
 }
 
-func parseGuard(schema *crm.Schema, text GuardText) (crm.Guard, error) {
+func parseGuard(schema *crm.Schema, text api.GuardText) (crm.Guard, error) {
 	kind, ok := guardKinds[text.Kind]
 	if !ok {
 		return crm.Guard{}, app.Invalid("kind", "%q is no guard; there are absent, at-least, at-most, equals, exists", app.Truncate(text.Kind))

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -279,11 +280,11 @@ func sharedHeaders() object {
 	}
 	text := object{"type": "string"}
 	return object{
-		headerMark:      header("timeline.rev.node.seq: the position this was answered from", text),
-		headerAsOf:      header("when the master was there", object{"type": "string", "format": "date-time"}),
-		headerStaleness: header("seconds since then", object{"type": "number"}),
-		headerPending:   header("edits of this node that the master has not decided", object{"type": "integer"}),
-		headerConnected: header("whether this node hears from a master", object{"type": "boolean"}),
+		api.HeaderMark:      header("timeline.rev.node.seq: the position this was answered from", text),
+		api.HeaderAsOf:      header("when the master was there", object{"type": "string", "format": "date-time"}),
+		api.HeaderStaleness: header("seconds since then", object{"type": "number"}),
+		api.HeaderPending:   header("edits of this node that the master has not decided", object{"type": "integer"}),
+		api.HeaderConnected: header("whether this node hears from a master", object{"type": "boolean"}),
 	}
 }
 
@@ -306,8 +307,8 @@ func sharedParameters() object {
 		"Wait":        in("query", "wait", "decided: answer when the master has decided", object{"const": "decided"}),
 		"Timeout":     in("query", "timeout", "How long to wait, 5s by default", text),
 		"IfMatch":     in("header", "If-Match", "Token of the record that the author saw, of this node or another; what this node shows now by default. A token that is not current is no error", text),
-		"Consistency": in("header", headerConsistency, "local, session, bounded;max=5s or leader", text),
-		"Session":     in("header", headerSession, "A mark that the answer must include", text),
+		"Consistency": in("header", api.HeaderConsistency, "local, session, bounded;max=5s or leader", text),
+		"Session":     in("header", api.HeaderSession, "A mark that the answer must include", text),
 	}
 }
 

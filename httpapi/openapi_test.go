@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -52,8 +53,8 @@ func TestOpenAPI(t *testing.T) {
 		t.Errorf("%d paths", len(paths))
 	}
 	// What is described works.
-	made := s.mustCreate(t, "boat", Fields{"name": "Nau", "trips": 2})
-	out, err := s.client.Patch(t.Context(), "boat", made.Item.ID, "", Fields{"trips": map[string]int{"add": 5}}, 0)
+	made := s.mustCreate(t, "boat", api.Fields{"name": "Nau", "trips": 2})
+	out, err := s.client.Patch(t.Context(), "boat", made.Item.ID, "", api.Fields{"trips": map[string]int{"add": 5}}, 0)
 	must(t, err)
 	if out.Item.Text("trips") != "7" {
 		t.Errorf("a counter: %s", out.Record)
@@ -172,7 +173,7 @@ func TestSchema(t *testing.T) {
 	}
 	resp, _ := s.send(t, scenario{method: "GET", path: "/api/v1/schema"})
 	s.run(t, scenario{name: "unchanged", method: "GET", path: "/api/v1/schema", header: map[string]string{"If-None-Match": resp.Header.Get("ETag")}, status: 304})
-	odd := SchemaText{Entities: []EntityText{{ID: 300, Name: "x", Fields: []FieldText{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}}}}
+	odd := api.SchemaText{Entities: []api.EntityText{{ID: 300, Name: "x", Fields: []api.FieldText{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}}}}
 	if _, err := odd.Schema(); crm.CodeOf(err) != crm.CodeFormat {
 		t.Errorf("a kind of the future: %v", err)
 	}

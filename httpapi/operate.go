@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -30,35 +31,6 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request, _ Caller) error 
 	return writeJSON(w, http.StatusOK, v)
 }
 
-// A NodeText is a node of the cluster: its record, and what the node that answers
-// knows of it.
-type NodeText struct {
-	ID        string     `json:"id"`
-	Node      crm.NodeID `json:"node"`
-	Site      string     `json:"site"`
-	Role      string     `json:"role"`
-	Status    string     `json:"status"` // active or removed
-	City      string     `json:"city,omitempty"`
-	Sync      string     `json:"sync_address,omitempty"`
-	HTTP      string     `json:"http_address,omitempty"`
-	Raft      string     `json:"raft_address,omitempty"`
-	Protocol  uint16     `json:"protocol,omitempty"` // the newest version that it speaks; absent: not reported yet
-	Self      bool       `json:"self,omitempty"`     // the node that answers
-	State     string     `json:"state,omitempty"`    // by gossip: alive, suspect, dead or left
-	RTTMillis float64    `json:"rtt_ms,omitempty"`   // from here; absent: unmeasured
-	Since     *time.Time `json:"since,omitempty"`    // when State last changed, by this node's clock
-
-	ServiceText
-
-	HeardSeconds *float64   `json:"heard_seconds,omitempty"` // since the last sign of life that reached this node, through whomever; absent: none did
-	Vitals       *Vitals    `json:"vitals,omitempty"`        // what it said of itself last
-	ToldSeconds  *float64   `json:"told_seconds,omitempty"`  // since it said so
-	Silent       bool       `json:"silent,omitempty"`        // nothing was heard for longer than it would take if its line were up
-	Frozen       string     `json:"frozen,omitempty"`        // why the masters refuse its edits; only masters tell
-	FrozenSince  *time.Time `json:"frozen_since,omitempty"`
-	Thawed       *time.Time `json:"thawed,omitempty"` // since when a thaw waits for one of its disks
-}
-
 // nodes answers GET /api/v1/nodes.
 func (s *Server) nodes(w http.ResponseWriter, r *http.Request, caller Caller) error {
 	if _, err := readParams(r); err != nil {
@@ -72,7 +44,7 @@ func (s *Server) nodes(w http.ResponseWriter, r *http.Request, caller Caller) er
 		}
 	}
 	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		out := []NodeText{}
+		out := []api.NodeText{}
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {
 				return len(out), err
@@ -81,14 +53,14 @@ func (s *Server) nodes(w http.ResponseWriter, r *http.Request, caller Caller) er
 			n.Self = n.Node == s.cfg.Self && n.Node != 0
 			out = append(out, n)
 		}
-		slices.SortFunc(out, func(a, b NodeText) int { return int(a.Node) - int(b.Node) })
+		slices.SortFunc(out, func(a, b api.NodeText) int { return int(a.Node) - int(b.Node) })
 		return len(out), p.marshal(map[string]any{"items": out})
 	})
 }
 
-func nodeText(rec *crm.Record, live []Member, now time.Time) NodeText {
+func nodeText(rec *crm.Record, live []Member, now time.Time) api.NodeText {
 	text := func(f crm.FieldID) string { return rec.Value(f).String() }
-	n := NodeText{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
+	n := api.NodeText{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
 		Status: text(crm.NodeStatus), City: text(crm.NodeCity), Sync: text(crm.NodeSync), HTTP: text(crm.NodeHTTP), Raft: text(crm.NodeRaft), Protocol: uint16(rec.Value(crm.NodeProtocol).Int())}
 	n.ServiceText = serviceText(discovery.NodeOf(rec))
 	for _, m := range live {
@@ -144,10 +116,10 @@ func (s *Server) outbox(w http.ResponseWriter, r *http.Request, caller Caller) e
 	}
 	edits := s.cfg.Outbox
 	if edits != nil {
-		edits = func(ctx context.Context) ([]OutboxEntry, error) {
+		edits = func(ctx context.Context) ([]api.OutboxEntry, error) {
 			all, err := s.cfg.Outbox(ctx)
 			if limited { // he has seen what is in his own
-				all = slices.DeleteFunc(all, func(e OutboxEntry) bool { return e.Actor != caller.Actor })
+				all = slices.DeleteFunc(all, func(e api.OutboxEntry) bool { return e.Actor != caller.Actor })
 			}
 			for _, e := range all {
 				hideOps(e.Ops)
@@ -189,12 +161,7 @@ func sendItems[T any](w http.ResponseWriter, r *http.Request, power func(context
 	if items == nil {
 		items = []T{}
 	}
-	return writeJSON(w, http.StatusOK, Items[T]{items})
-}
-
-// Items is an answer that is a list without pages.
-type Items[T any] struct {
-	Items []T `json:"items"`
+	return writeJSON(w, http.StatusOK, api.Items[T]{Items: items})
 }
 
 // removePeer answers DELETE /api/v1/raft/peers/{id}.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -39,26 +40,26 @@ func (p *powers) config(c *Config) {
 	c.Members = func(context.Context) ([]Member, error) {
 		return []Member{{Node: 1, State: "alive", RTT: 1500 * time.Microsecond, Since: noon, Heard: noon.Add(-time.Minute), Frozen: "two disks", FrozenSince: noon}}, nil
 	}
-	c.Outbox = func(context.Context) ([]OutboxEntry, error) {
-		return []OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.create", Bytes: 90, Ops: []crm.OpText{{Op: "create", Entity: "account", Record: acme}}}}, nil
+	c.Outbox = func(context.Context) ([]api.OutboxEntry, error) {
+		return []api.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.create", Bytes: 90, Ops: []crm.OpText{{Op: "create", Entity: "account", Record: acme}}}}, nil
 	}
-	c.Check = func(context.Context) ([]Finding, error) { return nil, nil }
-	c.CreateToken = func(_ context.Context, site, role string, ttl time.Duration) (JoinToken, error) {
-		return JoinToken{Token: "tpj1.x", Site: site, Role: role, Expires: noon.Add(ttl)}, nil
+	c.Check = func(context.Context) ([]api.Finding, error) { return nil, nil }
+	c.CreateToken = func(_ context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
+		return api.JoinToken{Token: "tpj1.x", Site: site, Role: role, Expires: noon.Add(ttl)}, nil
 	}
 	c.Thaw = func(_ context.Context, actor string, n crm.NodeID) error {
 		return p.note(actor, "thaws", fmt.Sprint(n))
 	}
 	c.Peers = &Peers{
-		List: func(context.Context) ([]Peer, error) {
-			return []Peer{{ID: "node-1", Address: "a:1", Suffrage: "voter", Leader: true}}, nil
+		List: func(context.Context) ([]api.Peer, error) {
+			return []api.Peer{{ID: "node-1", Address: "a:1", Suffrage: "voter", Leader: true}}, nil
 		},
 		Remove:   func(_ context.Context, id string) error { return p.note("remove", id) },
 		Transfer: func(_ context.Context, id string) error { return p.note("transfer", id) },
 	}
 	c.Wan = &Wan{
-		Links: func(context.Context) ([]WanLink, error) {
-			return []WanLink{{A: "a", B: "b", RTTMillis: 80, Cut: true, Bytes: 5}}, nil
+		Links: func(context.Context) ([]api.WanLink, error) {
+			return []api.WanLink{{A: "a", B: "b", RTTMillis: 80, Cut: true, Bytes: 5}}, nil
 		},
 		Cut:  func(_ context.Context, site string) error { return p.note("cut", site) },
 		Heal: func(_ context.Context, site string) error { return p.note("heal", site) },
@@ -114,10 +115,10 @@ func TestOperate(t *testing.T) {
 
 func TestOperate_ErrorsOfPowers(t *testing.T) {
 	s := newSite(t, func(c *Config) {
-		c.CreateToken = func(context.Context, string, string, time.Duration) (JoinToken, error) {
-			return JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no master leads now"}
+		c.CreateToken = func(context.Context, string, string, time.Duration) (api.JoinToken, error) {
+			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no master leads now"}
 		}
-		c.Check = func(context.Context) ([]Finding, error) { return nil, errPlain }
+		c.Check = func(context.Context) ([]api.Finding, error) { return nil, errPlain }
 		c.Status = func(context.Context) (any, error) { return nil, context.DeadlineExceeded }
 	})
 	_, err := s.client.CreateToken(t.Context(), "Porto", "replica", 0)
@@ -134,11 +135,11 @@ func TestOperate_ErrorsOfPowers(t *testing.T) {
 
 func TestClient_Errors(t *testing.T) {
 	s := newSite(t, nil)
-	lost := &Client{BaseURL: "http://127.0.0.1:1", Token: s.token}
+	lost := &client.Client{BaseURL: "http://127.0.0.1:1", Token: s.token}
 	if err := lost.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("no node: %v", err)
 	}
-	odd := &Client{BaseURL: "::"}
+	odd := &client.Client{BaseURL: "::"}
 	if err := odd.Ready(t.Context()); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("no address: %v", err)
 	}
@@ -147,11 +148,11 @@ func TestClient_Errors(t *testing.T) {
 	if err := s.client.Ready(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
-	_, _, err := s.client.Get(t.Context(), "account", "../../status", Asked{})
+	_, _, err := s.client.Get(t.Context(), "account", "../../status", client.Asked{})
 	if crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("a path for an id: %v", err)
 	}
-	_, err = s.client.Create(t.Context(), "account", Fields{"naem": "x"}, 0)
+	_, err = s.client.Create(t.Context(), "account", api.Fields{"naem": "x"}, 0)
 	e, ok := errors.AsType[*crm.Error](err)
 	if !ok || e.Code != crm.CodeUnknownField || e.Item != "naem" || !strings.Contains(e.Message, `did you mean "name"`) {
 		t.Errorf("a typed error: %+v", err)
@@ -161,10 +162,10 @@ func TestClient_Errors(t *testing.T) {
 func TestClient_ListAndReport(t *testing.T) {
 	s := newSite(t, nil)
 	for range 25 {
-		s.mustCreate(t, "account", Fields{"name": "Acme", "rating": "hot"})
+		s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "hot"})
 	}
 	n := 0
-	for it, err := range s.client.List(t.Context(), "account", Query{Asked: Asked{Fields: []string{"name"}}, Filter: `rating == "hot"`, Sort: "-name", Limit: 10}) {
+	for it, err := range s.client.List(t.Context(), "account", client.Query{Asked: client.Asked{Fields: []string{"name"}}, Filter: `rating == "hot"`, Sort: "-name", Limit: 10}) {
 		must(t, err)
 		if it.Text("name") != "Acme" || len(it.Fields) != 1 {
 			t.Fatalf("%+v", it)
@@ -174,7 +175,7 @@ func TestClient_ListAndReport(t *testing.T) {
 	if n != 25 {
 		t.Errorf("listed %d, want 25", n)
 	}
-	for _, err := range s.client.List(t.Context(), "account", Query{Filter: "x"}) {
+	for _, err := range s.client.List(t.Context(), "account", client.Query{Filter: "x"}) {
 		if crm.CodeOf(err) != crm.CodeUnknownField {
 			t.Errorf("a bad filter: %v", err)
 		}
@@ -192,12 +193,12 @@ func TestClient_ListAndReport(t *testing.T) {
 	id := hits[0].ID
 	_, err = s.client.Delete(t.Context(), "account", id, hits[0].Token, 0)
 	must(t, err)
-	back, err := s.client.Restore(t.Context(), "account", id, Wait(time.Second))
+	back, err := s.client.Restore(t.Context(), "account", id, client.Wait(time.Second))
 	must(t, err)
 	if back.Item.Text("name") != "Acme" || back.Saved != "everywhere" {
 		t.Errorf("%+v", back)
 	}
-	page, _, err := s.client.Page(t.Context(), "account", Query{})
+	page, _, err := s.client.Page(t.Context(), "account", client.Query{})
 	must(t, err)
 	if page.Count == nil || *page.Count != 25 {
 		t.Errorf("count %v", page.Count)

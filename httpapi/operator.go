@@ -3,9 +3,8 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"time"
 
-	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/upgrade"
 )
@@ -15,9 +14,9 @@ import (
 type Masters interface {
 	Promote(ctx context.Context, actor string, n crm.NodeID) error
 	Demote(ctx context.Context, actor string, n crm.NodeID) error
-	Health(ctx context.Context) (autopilot.State, error)
-	Policy() (autopilot.Policy, error)
-	SetPolicy(ctx context.Context, p autopilot.Policy) error
+	Health(ctx context.Context) (api.AutopilotState, error)
+	Policy() (api.AutopilotPolicy, error)
+	SetPolicy(ctx context.Context, p api.AutopilotPolicy) error
 	Upgrade(ctx context.Context) (upgrade.Status, error)
 	Hold(on bool) error
 	Finalize(ctx context.Context) error
@@ -26,42 +25,9 @@ type Masters interface {
 
 // Peering is what a node shows to others, and how it hears of them.
 type Peering interface {
-	Certificates() ([]Certificate, error)
+	Certificates() ([]api.Certificate, error)
 	RotateCertificate(ctx context.Context) error
-	Gossip() Gossip
-}
-
-// A Certificate is one that a node shows or trusts.
-type Certificate struct {
-	Kind   string     `json:"kind"`           // ca, node or web
-	Node   crm.NodeID `json:"node,omitempty"` // absent for the CA
-	Site   string     `json:"site,omitempty"`
-	Serial string     `json:"serial,omitempty"` // hexadecimal
-	Ends   time.Time  `json:"ends,omitzero"`
-}
-
-// Gossip is what a node knows by gossip.
-type Gossip struct {
-	On      bool           `json:"on"`
-	Members []GossipMember `json:"members"`
-	Keys    []GossipKey    `json:"keys"` // oldest first
-}
-
-// A GossipMember is a node that gossip has told of.
-type GossipMember struct {
-	Node      crm.NodeID `json:"node"`
-	Site      string     `json:"site"`
-	Role      string     `json:"role"`
-	State     string     `json:"state"` // alive, suspect, dead or left
-	Since     time.Time  `json:"since"`
-	RTTMillis float64    `json:"rtt_ms,omitempty"` // absent: unmeasured
-}
-
-// A GossipKey names a key; the key itself never leaves the nodes.
-type GossipKey struct {
-	ID    string    `json:"id"`            // "joined": the one that the node was given when it joined
-	State string    `json:"state"`         // installed, primary or retiring
-	From  time.Time `json:"from,omitzero"` // when it becomes or became the primary
+	Gossip() api.Gossip
 }
 
 // operatorRoutes are about the cluster's machinery.
@@ -150,5 +116,5 @@ func changePolicy(m Masters, q order) (any, error) {
 
 func listCertificates(p Peering, _ order) (any, error) {
 	list, err := p.Certificates()
-	return Items[Certificate]{list}, err
+	return api.Items[api.Certificate]{Items: list}, err
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
@@ -18,35 +19,35 @@ import (
 func TestOverview(t *testing.T) {
 	s := newSite(t, nil)
 	s.mustCommit(catalog.Records("system"))
-	account := s.mustCreate(t, "account", Fields{"name": "Acme", "billing_address": map[string]string{"city": "Lisbon"}, "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
-	ana := s.mustCreate(t, "contact", Fields{"last_name": "Silva", "first_name": "Ana", "account": account}).Item.ID
-	lead := s.mustCreate(t, "lead", Fields{"last_name": "Costa"}).Item.ID
-	s.mustCreate(t, "activity", Fields{"kind": "call", "subject": "First call", "at": "2026-01-01T10:00:00Z", "lead": lead})
-	s.mustCreate(t, "activity", Fields{"kind": "letter", "subject": "Thanks", "at": "2026-03-01T10:00:00Z", "contact": ana})
-	s.mustCreate(t, "activity", Fields{"kind": "chat", "subject": "Opening hours", "at": "2026-02-01T10:00:00Z", "account": account})
-	_, err := s.client.Convert(t.Context(), lead, ConversionText{Account: account, Contact: Another, Opportunity: Fields{"name": "Nets"}}, 0)
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "billing_address": map[string]string{"city": "Lisbon"}, "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
+	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "first_name": "Ana", "account": account}).Item.ID
+	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item.ID
+	s.mustCreate(t, "activity", api.Fields{"kind": "call", "subject": "First call", "at": "2026-01-01T10:00:00Z", "lead": lead})
+	s.mustCreate(t, "activity", api.Fields{"kind": "letter", "subject": "Thanks", "at": "2026-03-01T10:00:00Z", "contact": ana})
+	s.mustCreate(t, "activity", api.Fields{"kind": "chat", "subject": "Opening hours", "at": "2026-02-01T10:00:00Z", "account": account})
+	_, err := s.client.Convert(t.Context(), lead, api.ConversionText{Account: account, Contact: Another, Opportunity: api.Fields{"name": "Nets"}}, 0)
 	must(t, err)
-	s.mustCreate(t, "opportunity", Fields{"name": "Over", "account": account, "stage": "Closed Lost"})
+	s.mustCreate(t, "opportunity", api.Fields{"name": "Over", "account": account, "stage": "Closed Lost"})
 
 	var orders []string
-	for i, f := range []Fields{
+	for i, f := range []api.Fields{
 		{"required_date": "2026-11-10", "status": "open"}, {"required_date": "2026-11-10", "shipped_date": "2026-11-12", "status": "shipped"}, {"required_date": "2026-12-10"},
 	} {
 		f["account"], f["order_date"], f["number"] = account, fmt.Sprintf("2026-11-0%d", i+1), fmt.Sprint("O-", i+1)
 		order := s.mustCreate(t, "order", f).Item.ID
 		orders = append(orders, order)
-		s.mustCreate(t, "order_line", Fields{"order": order, "quantity": "2", "unit_price": "10 EUR", "description": "Net"})
+		s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "2", "unit_price": "10 EUR", "description": "Net"})
 	}
-	s.mustCreate(t, "shipment", Fields{"order": orders[1], "carrier": "CTT", "tracking_number": "RR1", "shipped_date": "2026-11-12"})
-	for i, f := range []Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"due_date": "2026-12-20", "total": "12.50 EUR"}, {"total": "7 USD"}, {"total": "100 EUR", "status": "draft"}} {
+	s.mustCreate(t, "shipment", api.Fields{"order": orders[1], "carrier": "CTT", "tracking_number": "RR1", "shipped_date": "2026-11-12"})
+	for i, f := range []api.Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"due_date": "2026-12-20", "total": "12.50 EUR"}, {"total": "7 USD"}, {"total": "100 EUR", "status": "draft"}} {
 		f["account"], f["invoice_date"], f["number"] = account, "2026-10-01", fmt.Sprint("I-", i+1)
 		if f["status"] == nil {
 			f["status"] = "issued"
 		}
 		s.mustCreate(t, "invoice", f)
 	}
-	s.mustCreate(t, "case", Fields{"subject": "Torn", "account": account, "number": "C-1"})
-	s.mustCreate(t, "feedback", Fields{"kind": "nps", "score": 9, "account": account, "given_at": "2026-11-01T10:00:00Z", "order": orders[0]})
+	s.mustCreate(t, "case", api.Fields{"subject": "Torn", "account": account, "number": "C-1"})
+	s.mustCreate(t, "feedback", api.Fields{"kind": "nps", "score": 9, "account": account, "given_at": "2026-11-01T10:00:00Z", "order": orders[0]})
 
 	o, _, err := s.client.Overview(t.Context(), "account", account, 2)
 	must(t, err)
@@ -100,9 +101,9 @@ func TestOverview(t *testing.T) {
 // A customer who pays in dollars owes 42.50 EUR and 7 USD on 2026-11-21.
 func TestOverview_AddsUpCurrencies(t *testing.T) {
 	s := newSite(t, nil)
-	account := s.mustCreate(t, "account", Fields{"name": "Acme", "currency": "USD"}).Item.ID
-	ana := s.mustCreate(t, "contact", Fields{"last_name": "Silva", "account": account}).Item.ID
-	for i, f := range []Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"total": "12.50 EUR"}, {"total": "7 USD"}} {
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "currency": "USD"}).Item.ID
+	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "account": account}).Item.ID
+	for i, f := range []api.Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"total": "12.50 EUR"}, {"total": "7 USD"}} {
 		f["account"], f["contact"], f["invoice_date"], f["number"], f["status"] = account, ana, "2026-10-01", fmt.Sprint("I-", i+1), "issued"
 		s.mustCreate(t, "invoice", f)
 	}
@@ -115,7 +116,7 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 		t.Errorf("without a rate: %s", got)
 	}
 	for day, rate := range map[string]string{"2026-11-01": "2", "2026-11-20": "1.111", "2026-11-22": "3"} {
-		s.mustCreate(t, "exchange_rate", Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
+		s.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
 	}
 	const want = `&{{54.22 USD} {33.33 USD}} [] 2026-11-20` // 42.5 × 1.111 = 47.2175
 	if got := look("account", account); got != want {
@@ -174,20 +175,20 @@ func BenchmarkOverview(b *testing.B) {
 	s := newSite(b, nil)
 	s.mustCommit(catalog.Records("system"))
 	s.fillWith(sample.New(1, 1<<20, []sample.Site{{Name: "Lisbon", Country: "PT", Territory: "lis"}}, noon), 500_000)
-	account := s.mustCreate(b, "account", Fields{"name": "Acme"}).Item.ID
+	account := s.mustCreate(b, "account", api.Fields{"name": "Acme"}).Item.ID
 	for i := range 50 {
 		day := noon.AddDate(0, 0, -7*i).Format(time.DateOnly)
-		order := s.mustCreate(b, "order", Fields{"account": account, "order_date": day, "required_date": day, "number": fmt.Sprint("B-", i)}).Item.ID
+		order := s.mustCreate(b, "order", api.Fields{"account": account, "order_date": day, "required_date": day, "number": fmt.Sprint("B-", i)}).Item.ID
 		for n := range 3 {
-			s.mustCreate(b, "order_line", Fields{"order": order, "line_number": n + 1, "quantity": "2", "unit_price": "10 EUR", "tax_rate": "23", "description": "Tuna net, 20 m"})
+			s.mustCreate(b, "order_line", api.Fields{"order": order, "line_number": n + 1, "quantity": "2", "unit_price": "10 EUR", "tax_rate": "23", "description": "Tuna net, 20 m"})
 		}
-		s.mustCreate(b, "shipment", Fields{"order": order, "carrier": "CTT", "tracking_number": fmt.Sprint("RR", i)})
+		s.mustCreate(b, "shipment", api.Fields{"order": order, "carrier": "CTT", "tracking_number": fmt.Sprint("RR", i)})
 	}
 	for i := range 20 {
-		person := s.mustCreate(b, "contact", Fields{"account": account, "last_name": fmt.Sprint("Silva ", i), "email": fmt.Sprintf("silva%d@acme.example", i)}).Item.ID
-		s.mustCreate(b, "invoice", Fields{"account": account, "invoice_date": "2026-10-01", "due_date": "2026-11-01", "total": "30 EUR", "status": "issued", "number": fmt.Sprint("BI-", i)})
+		person := s.mustCreate(b, "contact", api.Fields{"account": account, "last_name": fmt.Sprint("Silva ", i), "email": fmt.Sprintf("silva%d@acme.example", i)}).Item.ID
+		s.mustCreate(b, "invoice", api.Fields{"account": account, "invoice_date": "2026-10-01", "due_date": "2026-11-01", "total": "30 EUR", "status": "issued", "number": fmt.Sprint("BI-", i)})
 		for n := range 10 {
-			s.mustCreate(b, "activity", Fields{"contact": person, "kind": "call", "subject": "Asks when the nets come", "at": noon.Add(-time.Duration(i*10+n) * time.Hour).Format(time.RFC3339)})
+			s.mustCreate(b, "activity", api.Fields{"contact": person, "kind": "call", "subject": "Asks when the nets come", "at": noon.Add(-time.Duration(i*10+n) * time.Hour).Format(time.RFC3339)})
 		}
 	}
 	for _, limit := range []int{10, 50} {

@@ -14,6 +14,7 @@ import (
 	"rsc.io/qr"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/egress"
 	"github.com/tradepost-crm/tradepost/web"
@@ -99,18 +100,12 @@ func (s *Server) pageFile(name, media string) handler {
 	}
 }
 
-// A PicturedTOTP is what a telephone is given.
-type PicturedTOTP struct {
-	Secret  string `json:"secret"`  // to be typed where there is no camera
-	Picture string `json:"picture"` // data: address of a PNG
-}
-
-func pictured(t auth.TOTP, email string) (PicturedTOTP, error) {
+func pictured(t auth.TOTP, email string) (api.PicturedTOTP, error) {
 	code, err := qr.Encode(t.URL(email), qr.M)
 	if err != nil {
-		return PicturedTOTP{}, err
+		return api.PicturedTOTP{}, err
 	}
-	return PicturedTOTP{string(t), "data:image/png;base64," + base64.StdEncoding.EncodeToString(code.PNG())}, nil
+	return api.PicturedTOTP{Secret: string(t), Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(code.PNG())}, nil
 }
 
 // beginOpenID answers GET /signin/openid/{provider}?again= by sending the browser to the provider.

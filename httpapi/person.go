@@ -10,54 +10,11 @@ import (
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/privacy"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Somebody is a contact or a lead that may be who is looked for.
-type Somebody struct {
-	ID      string    `json:"id"`
-	Entity  string    `json:"entity"`
-	Title   string    `json:"title"`
-	Email   string    `json:"email,omitempty"`
-	Since   time.Time `json:"since"`
-	Deleted bool      `json:"deleted,omitempty"` // it is in the recycle bin
-	Erased  bool      `json:"erased,omitempty"`  // but for the name, which papers need
-}
-
-// People are the answer to a search for a person.
-type People struct {
-	Items []Somebody `json:"items"`
-}
-
-// A Forgetting asks for the erasure of a person.
-type Forgetting struct {
-	Of      []string `json:"of"` // contacts and leads, "entity:id" each
-	Reason  string   `json:"reason"`
-	Preview bool     `json:"preview,omitempty"` // only say what would be done
-	Force   bool     `json:"force,omitempty"`   // also if something is under way with the person
-}
-
-// A Fate is what an erasure makes of one record.
-type Fate struct {
-	ID     string `json:"id"`
-	Entity string `json:"entity"`
-	Title  string `json:"title"`
-	Part   string `json:"part"`
-	Fate   string `json:"fate"` // erased, named, cleaned or kept
-	Why    string `json:"why,omitempty"`
-	Until  string `json:"until,omitempty"` // day
-}
-
-// A Forgotten is what an erasure does, or would do.
-type Forgotten struct {
-	Records  []Fate     `json:"records"`
-	Blocks   []Fate     `json:"blocks"` // what is under way, and needs force
-	Alike    []Somebody `json:"alike"`  // who may be the same person, and is not erased
-	Due      string     `json:"due,omitempty"`
-	Erasures []string   `json:"erasures"` // ids, by which receipts are given; none of a preview
-}
 
 // mayForget refuses who may not make erasures: what he sees of a person does not matter then.
 func mayForget(rd *store.Reader) error {
@@ -76,8 +33,8 @@ func recordsOf(rd *store.Reader) privacy.Records {
 	return privacy.Records{View: rd, All: rd.Recent(false, nil), Past: rd.Past, Scan: rd.Scan}
 }
 
-func somebody(e *crm.Entity, r *crm.Record) Somebody {
-	s := Somebody{ID: r.ID.String(), Entity: e.Name, Title: e.TitleOf(r), Since: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
+func somebody(e *crm.Entity, r *crm.Record) api.Somebody {
+	s := api.Somebody{ID: r.ID.String(), Entity: e.Name, Title: e.TitleOf(r), Since: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
 	if f := e.Field("email"); f != nil {
 		s.Email = r.Value(f.ID).Str()
 	}
@@ -95,7 +52,7 @@ func (s *Server) findPerson(w http.ResponseWriter, r *http.Request, caller Calle
 			return 0, err
 		}
 		found, err := privacy.Find(recordsOf(rd), q.text("q"))
-		out := People{Items: []Somebody{}}
+		out := api.People{Items: []api.Somebody{}}
 		for _, rec := range found {
 			out.Items = append(out.Items, somebody(rd.Schema().EntityByID(rec.Entity), rec))
 		}
@@ -194,7 +151,7 @@ func (s *Server) erasePerson(w http.ResponseWriter, r *http.Request, caller Call
 	if err != nil {
 		return err
 	}
-	var ask Forgetting
+	var ask api.Forgetting
 	if err := (shape{"of": &ask.Of, "reason": &ask.Reason, "preview": &ask.Preview, "force": &ask.Force}).fill(in); err != nil {
 		return err
 	}
@@ -205,7 +162,7 @@ func (s *Server) erasePerson(w http.ResponseWriter, r *http.Request, caller Call
 		return elsewhere("erasure", "a master, which has all records")
 	}
 	unhurried(w)
-	var out Forgotten
+	var out api.Forgotten
 	var edits []crm.Request
 	_, err = s.read(r, caller.Actor, func(rd *store.Reader) error {
 		if err := mayForget(rd); err != nil {
@@ -270,10 +227,10 @@ func (s *Server) decided(ctx context.Context, caller Caller, req crm.Request) er
 	return app.Rejected(req.Intent, &o)
 }
 
-func forgotten(plan *privacy.Plan) Forgotten {
-	out := Forgotten{Records: []Fate{}, Blocks: []Fate{}, Alike: []Somebody{}, Erasures: []string{}}
-	fate := func(s privacy.Step) Fate {
-		f := Fate{ID: s.Record.ID.String(), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Part), Fate: string(s.Fate), Why: s.Why}
+func forgotten(plan *privacy.Plan) api.Forgotten {
+	out := api.Forgotten{Records: []api.Fate{}, Blocks: []api.Fate{}, Alike: []api.Somebody{}, Erasures: []string{}}
+	fate := func(s privacy.Step) api.Fate {
+		f := api.Fate{ID: s.Record.ID.String(), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Part), Fate: string(s.Fate), Why: s.Why}
 		if !s.Until.IsZero() {
 			f.Until = s.Until.Format(time.DateOnly)
 		}
@@ -292,12 +249,6 @@ func forgotten(plan *privacy.Plan) Forgotten {
 		out.Due = plan.Due.Format(time.DateOnly)
 	}
 	return out
-}
-
-// A PersonReceipt is the receipt of an erasure, also as the node has signed it.
-type PersonReceipt struct {
-	privacy.Receipt
-	Signed string `json:"signed"`
 }
 
 // personReceipt answers GET /api/v1/person/receipt?id=.
@@ -328,7 +279,7 @@ func (s *Server) personReceipt(w http.ResponseWriter, r *http.Request, caller Ca
 			}
 			nodes = append(nodes, rec)
 		}
-		var out PersonReceipt
+		var out api.PersonReceipt
 		if out.Receipt, err = privacy.ReceiptOf(erasure, nodes, s.now().UTC()); err != nil {
 			return 0, err
 		}
@@ -341,17 +292,6 @@ func (s *Server) personReceipt(w http.ResponseWriter, r *http.Request, caller Ca
 		}
 		return 1, p.marshal(out)
 	})
-}
-
-// A RetentionDue is what a retention rule would do now.
-type RetentionDue struct {
-	Rule   string     `json:"rule"`
-	Entity string     `json:"entity"`
-	Action string     `json:"action"`
-	Active bool       `json:"active"`
-	Count  int        `json:"count"`
-	Held   int        `json:"held"` // records that another rule keeps
-	First  []Somebody `json:"first"`
 }
 
 // retentionSamples is how many records a preview shows of each rule.
@@ -373,9 +313,9 @@ func (s *Server) previewRetention(w http.ResponseWriter, r *http.Request, caller
 			return 0, err
 		}
 		out := struct {
-			Items  []RetentionDue `json:"items"`
-			Broken []string       `json:"broken"` // rules that name what there is not
-		}{[]RetentionDue{}, append([]string{}, broken...)}
+			Items  []api.RetentionDue `json:"items"`
+			Broken []string           `json:"broken"` // rules that name what there is not
+		}{[]api.RetentionDue{}, append([]string{}, broken...)}
 		for _, rule := range rules {
 			if rule.Action == privacy.Keep {
 				continue
@@ -384,7 +324,7 @@ func (s *Server) previewRetention(w http.ResponseWriter, r *http.Request, caller
 			if err != nil {
 				return 0, err
 			}
-			item := RetentionDue{rule.Name, rule.Entity.Name, string(rule.Action), rule.Active, due.Count, due.Held, []Somebody{}}
+			item := api.RetentionDue{Rule: rule.Name, Entity: rule.Entity.Name, Action: string(rule.Action), Active: rule.Active, Count: due.Count, Held: due.Held, First: []api.Somebody{}}
 			for _, rec := range due.Records {
 				item.First = append(item.First, somebody(rule.Entity, rec))
 			}

@@ -2,12 +2,12 @@ package httpapi
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"net/http"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/planfile"
 	"github.com/tradepost-crm/tradepost/rollout"
@@ -17,17 +17,7 @@ import (
 // Rollouts are what a master does with plans.
 type Rollouts struct {
 	*rollout.Runner
-	Verify func(*rollout.State) rollout.Report
-}
-
-// A Placement is the plan that was applied last, and how far it has come.
-type Placement struct {
-	Plan *planfile.Plan `json:"plan"` // null: none was
-	rollout.Progress
-	Vacancies []rollout.Vacancy  `json:"vacancies,omitempty"`
-	Simulated bool               `json:"simulated,omitempty"` // this is tradepost dev, which starts those nodes itself
-	Leaves    bool               `json:"leaves,omitempty"`    // the rollout removes the node that answers
-	History   []rollout.Progress `json:"history,omitempty"`   // of the rollouts before, the newest first
+	Verify func(*rollout.State) api.RolloutReport
 }
 
 // Bounds of how long each share of a shift is watched.
@@ -86,12 +76,12 @@ func (s *Server) placement(w http.ResponseWriter, r *http.Request, caller Caller
 		if err != nil {
 			return 0, err
 		}
-		return 1, p.marshal(Placement{state.Plan, state.Progress, state.Vacancies(), s.cfg.Wan != nil, state.Removes(s.cfg.Self), state.History})
+		return 1, p.marshal(api.Placement{Plan: state.Plan, Progress: state.Progress, Vacancies: state.Vacancies(), Simulated: s.cfg.Wan != nil, Leaves: state.Removes(s.cfg.Self), History: state.History})
 	})
 }
 
 // readRollout reads a body that has hold and dry_run besides what is in the shape.
-func readRollout(w http.ResponseWriter, r *http.Request, body shape) (o rollout.Options, err error) {
+func readRollout(w http.ResponseWriter, r *http.Request, body shape) (o api.RolloutOptions, err error) {
 	hold := DefaultHold.String()
 	body["hold"], body["dry_run"] = &hold, &o.DryRun
 	if err := readShape(w, r, body); err != nil {
@@ -156,40 +146,4 @@ func (s *Server) verifyPlan(w http.ResponseWriter, r *http.Request, _ Caller) er
 		return &crm.Error{Code: crm.CodeNotFound, Item: "plan", Message: "none was applied; see `tradepost plan` and `tradepost apply`"}
 	}
 	return writeJSON(w, http.StatusOK, s.cfg.Rollouts.Verify(state))
-}
-
-// Placement returns the plan that was applied last, and how far it has come, in a state that meets the demand.
-func (c *Client) Placement(ctx context.Context, d crm.Demand) (out Placement, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("placement"), header: Asked{Demand: d}.header()}, &out)
-	return out, err
-}
-
-// FleetToPlan returns the cluster for [planfile.Wish.Adopt]. Only a master answers, as to the next four.
-func (c *Client) FleetToPlan(ctx context.Context) (out planfile.Cluster, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("placement", "fleet")}, &out)
-	return out, err
-}
-
-// ApplyPlan is [rollout.Runner.Apply].
-func (c *Client) ApplyPlan(ctx context.Context, plan *planfile.Plan, o rollout.Options) (out Placement, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("placement"), body: map[string]any{"plan": plan, "hold": o.Hold.String(), "dry_run": o.DryRun}}, &out)
-	return out, err
-}
-
-// RollBack is [rollout.Runner.Rollback].
-func (c *Client) RollBack(ctx context.Context, o rollout.Options) (out *planfile.Plan, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("placement", "rollback"), body: map[string]any{"hold": o.Hold.String(), "dry_run": o.DryRun}}, &out)
-	return out, err
-}
-
-// AbortRollout is [rollout.Runner.Abort].
-func (c *Client) AbortRollout(ctx context.Context) error {
-	_, err := c.do(ctx, request{method: "POST", path: path("placement", "abort")}, nil)
-	return err
-}
-
-// VerifyPlan compares the plan that was applied last with what is measured.
-func (c *Client) VerifyPlan(ctx context.Context) (out rollout.Report, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("placement", "verify")}, &out)
-	return out, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/signin"
@@ -68,25 +69,14 @@ func (s *Server) customerOf(r *http.Request, asks bool) (Caller, error) {
 	return c, nil
 }
 
-// About is what the portal shows to anybody.
-type About struct {
-	Company string `json:"company"`
-	Colour  string `json:"colour,omitempty"`
-	Mail    bool   `json:"mail"` // links are sent to who asks for one
-}
-
 // aboutPortal answers GET /portal/api/v1/about.
 func (s *Server) aboutPortal(w http.ResponseWriter, _ *http.Request, _ Caller) error {
-	return writeJSON(w, http.StatusOK, About{s.cfg.Company.Name, s.cfg.Company.Colour, s.cfg.Mail != nil})
+	return writeJSON(w, http.StatusOK, api.About{Company: s.cfg.Company.Name, Colour: s.cfg.Company.Colour, Mail: s.cfg.Mail != nil})
 }
 
-// A CustomerText is the customer who is signed in.
-type CustomerText struct {
-	ID   string `json:"id"` // of the contact
-	Name string `json:"name"`
+func customerText(c signin.Customer) api.CustomerText {
+	return api.CustomerText{ID: c.ID.String(), Name: c.Name}
 }
-
-func customerText(c signin.Customer) CustomerText { return CustomerText{c.ID.String(), c.Name} }
 
 // enterPortal answers POST /portal/api/v1/session: the secret of a link, or an e-mail address and a password.
 func (s *Server) enterPortal(w http.ResponseWriter, r *http.Request, _ Caller) error {
@@ -252,12 +242,12 @@ func (s *Server) inviteCustomer(w http.ResponseWriter, r *http.Request, caller C
 		return err
 	}
 	if s.cfg.Mail == nil {
-		return writeJSON(w, http.StatusCreated, Invitation{Path: linkPath(k), Until: k.Until})
+		return writeJSON(w, http.StatusCreated, api.Invitation{Path: linkPath(k), Until: k.Until})
 	}
 	if err := s.post(r.Context(), mail.Welcome, addressee{k.Email, k.Name, k.Language}, linkPath(k)); err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusCreated, Invitation{SentTo: k.Email, Until: k.Until})
+	return writeJSON(w, http.StatusCreated, api.Invitation{SentTo: k.Email, Until: k.Until})
 }
 
 // openPortal lets the contact in the path use the portal, and returns its id.

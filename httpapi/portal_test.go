@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/mail/mailtest"
 	"github.com/tradepost-crm/tradepost/signin"
 )
@@ -46,7 +47,7 @@ func (m *matrix) customer(t *testing.T, contact string) *guest {
 // invite returns the secret of the link that a contact is given.
 func (m *matrix) invite(t *testing.T, contact string) string {
 	t.Helper()
-	var in Invitation
+	var in api.Invitation
 	must(t, json.Unmarshal([]byte(m.do(t, "system", "POST", "/api/v1/contact/"+contact+"/invitation", "{}", 201)), &in))
 	_, secret, ok := strings.Cut(in.Path, "/portal/#link=")
 	if !ok {

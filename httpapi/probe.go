@@ -8,28 +8,14 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/probe"
 	"github.com/tradepost-crm/tradepost/wan"
 )
 
-// headerSite says at which site or in which city a client is.
-const headerSite = "Tradepost-Site"
-
-// A WanTable is the round trips that a node knows.
-type WanTable struct {
-	wan.Table
-	Partial bool `json:"partial,omitempty"` // no master could be asked, so it may be old or have more holes
-}
-
-// WanItems are measurements that a node knows.
-type WanItems[T any] struct {
-	Items   []T  `json:"items"`
-	Partial bool `json:"partial,omitempty"` // as in WanTable
-}
-
-func wanItems[T any](items []T, whole bool) WanItems[T] {
-	return WanItems[T]{append([]T{}, items...), !whole}
+func wanItems[T any](items []T, whole bool) api.WanItems[T] {
+	return api.WanItems[T]{Items: append([]T{}, items...), Partial: !whole}
 }
 
 var probeOps = []fixedOp{
@@ -49,7 +35,7 @@ const beaconPath = "/api/v1/wan/beacon"
 // countDemand counts a request that was let in, unless it is about the node itself.
 func (s *Server) countDemand(rt route, r *http.Request, caller Caller) {
 	if s.cfg.Prober != nil && !rt.whole && !rt.mends && rt.path != beaconPath {
-		s.cfg.Prober.Count(probe.Access{Site: r.Header.Get(headerSite), Address: caller.Address,
+		s.cfg.Prober.Count(probe.Access{Site: r.Header.Get(api.HeaderSite), Address: caller.Address,
 			Program: r.Header.Get("Authorization") != "", Edit: rt.method != "GET" && editing[rt.path]})
 	}
 }
@@ -83,7 +69,9 @@ func (s *Server) fetched(view func(p *probe.Prober, whole bool) any) handler {
 	})
 }
 
-func wanMatrix(p *probe.Prober, whole bool) any { return WanTable{p.Table(), !whole} }
+func wanMatrix(p *probe.Prober, whole bool) any {
+	return api.WanTable{Table: p.Table(), Partial: !whole}
+}
 func wanLinks(p *probe.Prober, whole bool) any  { return wanItems(p.Links(), whole) }
 func wanDemand(p *probe.Prober, whole bool) any { return wanItems(p.Demand(), whole) }
 
@@ -123,7 +111,7 @@ func wanProbe(p *probe.Prober, w http.ResponseWriter, r *http.Request) (any, err
 
 func wanRecord(p *probe.Prober, w http.ResponseWriter, r *http.Request) (any, error) {
 	var from string
-	var trains []probe.Train
+	var trains []wan.Train
 	if err := readShape(w, r, shape{"from": &from, "trains": &trains}); err != nil {
 		return nil, err
 	}
@@ -150,5 +138,5 @@ func wanBeacon(p *probe.Prober, w http.ResponseWriter, r *http.Request) (any, er
 	if err := readShape(w, r, shape{"rtt_ms": &millis}); err != nil {
 		return nil, err
 	}
-	return nil, p.Beacon(r.Context(), r.Header.Get(headerSite), addressOf(r), millis)
+	return nil, p.Beacon(r.Context(), r.Header.Get(api.HeaderSite), addressOf(r), millis)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/backup"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/egress"
@@ -73,8 +74,8 @@ var statuses = map[crm.Code]int{
 	crm.CodeLeaseOver:       http.StatusServiceUnavailable,
 	crm.CodeLeaseLocked:     http.StatusServiceUnavailable,
 	audit.CodeUnavailable:   http.StatusServiceUnavailable,
-	CodeNotServing:          http.StatusServiceUnavailable,
-	CodeRestarting:          http.StatusServiceUnavailable,
+	api.CodeNotServing:      http.StatusServiceUnavailable,
+	api.CodeRestarting:      http.StatusServiceUnavailable,
 	app.CodeStepUp:          http.StatusForbidden,
 	CodeTooMuch:             http.StatusTooManyRequests,
 	seal.CodeNoKeys:         http.StatusServiceUnavailable,
@@ -99,44 +100,21 @@ var retryAfter = map[crm.Code]string{
 	crm.CodeUnavailable: "2",
 	crm.CodeNoLeader:    "2",
 	crm.CodeStale:       "1",
-	CodeRestarting:      "1",
+	api.CodeRestarting:  "1",
 	crm.CodeLocked:      "5",
 	crm.CodeLeaseOver:   "60",
 	crm.CodeLeaseLocked: "60",
 	signin.CodeTooMany:  "15",
 }
 
-// A Problem is an error answer (RFC 9457).
-type Problem struct {
-	Type      string       `json:"type"` // a relative reference to the code's documentation
-	Title     string       `json:"title"`
-	Status    int          `json:"status"`
-	Detail    string       `json:"detail"` // what is wrong and what to do about it
-	Code      crm.Code     `json:"code"`
-	Op        string       `json:"op,omitempty"`
-	Item      string       `json:"item,omitempty"` // which field, record, header or parameter
-	RequestID string       `json:"request_id,omitempty"`
-	Outcome   *OutcomeText `json:"outcome,omitempty"` // of an edit that the master rejected
-}
-
-// rejected carries the outcome of a rejected edit to its problem.
-type rejected struct {
-	cause   *crm.Error
-	outcome OutcomeText
-}
-
-func (r *rejected) Error() string { return r.cause.Error() }
-
-func (r *rejected) Unwrap() error { return r.cause }
-
 // problemOf returns the answer to err. What is internal is not told: the log has it.
-func problemOf(err error) Problem {
+func problemOf(err error) api.Problem {
 	e := app.ErrorOf(err)
 	status, ok := statuses[e.Code]
 	if !ok {
 		status = http.StatusInternalServerError
 	}
-	p := Problem{Type: "/docs/errors#" + string(e.Code), Title: title(e.Code), Status: status,
+	p := api.Problem{Type: "/docs/errors#" + string(e.Code), Title: title(e.Code), Status: status,
 		Detail: e.Message, Code: e.Code, Op: e.Op, Item: e.Item}
 	if e.Code == crm.CodeInternal {
 		p.Detail, p.Op, p.Item = "a fault of this node; its log tells more under the request id", "", ""
@@ -156,7 +134,7 @@ func title(code crm.Code) string {
 func (s *Server) fail(w *recorder, r *http.Request, err error) {
 	p := problemOf(err)
 	w.status, w.look.entry.Outcome = 0, string(p.Code)
-	p.RequestID = w.Header().Get(headerRequestID)
+	p.RequestID = w.Header().Get(api.HeaderRequestID)
 	if p.Status == http.StatusInternalServerError {
 		s.log.ErrorContext(r.Context(), "request failed", slog.String("request_id", p.RequestID), slog.String("method", r.Method),
 			slog.String("path", r.URL.Path), slog.Any("error", err))
@@ -182,13 +160,4 @@ func (s *Server) fail(w *recorder, r *http.Request, err error) {
 	}
 	w.WriteHeader(p.Status)
 	w.Write(append(body, '\n'))
-}
-
-// err returns the problem as the error it was made of.
-func (p *Problem) err() error {
-	e := &crm.Error{Code: p.Code, Op: p.Op, Item: p.Item, Message: p.Detail}
-	if p.Outcome == nil {
-		return e
-	}
-	return &rejected{e, *p.Outcome}
 }

@@ -247,14 +247,6 @@ func searched(schema *crm.Schema, text string) ([]*crm.Entity, error) {
 	return out, nil
 }
 
-// A Hit is one item of a search.
-type Hit struct {
-	ID     string `json:"id"`
-	Entity string `json:"entity"`
-	Title  string `json:"title"`
-	Token  string `json:"token"`
-}
-
 func appendHit(dst []byte, rd *store.Reader, h store.Hit) []byte {
 	dst = append(dst, `{"id":"`...)
 	dst = appendID(dst, h.Record.ID)

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -16,19 +15,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func TestConsistency(t *testing.T) {
 	s := newSite(t, nil)
-	s.mustCreate(t, "account", Fields{"name": "Acme"})
+	s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	get := func(name, level, session string, status int, code string) {
 		h := map[string]string{}
 		if level != "" {
-			h[headerConsistency] = level
+			h[api.HeaderConsistency] = level
 		}
 		if session != "" {
-			h[headerSession] = session
+			h[api.HeaderSession] = session
 		}
 		s.run(t, scenario{name: name, method: "GET", path: "/api/v1/account", header: h, status: status, code: code})
 	}
@@ -55,13 +55,13 @@ func TestConsistency(t *testing.T) {
 	get("too far behind", "bounded;max=5s", "", 503, "stale")
 	get("far enough", "bounded;max=5m", "", 200, "")
 	get("no leader", "leader", "", 503, "no_leader")
-	s.run(t, scenario{name: "says how stale it is", method: "GET", path: "/api/v1/account", status: 200, wantHeader: map[string]string{headerStaleness: "60.250", headerConnected: "false"}})
+	s.run(t, scenario{name: "says how stale it is", method: "GET", path: "/api/v1/account", status: 200, wantHeader: map[string]string{api.HeaderStaleness: "60.250", api.HeaderConnected: "false"}})
 	s.run(t, scenario{name: "counts", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_read_bounded_rejected_total 1\n"}})
 }
 
 func TestMetrics_Lint(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	for _, path := range []string{"/api/v1/account", "/api/v1/account/" + made.Item.ID, "/api/v1/search?q=acme", "/api/v1/attention", "/api/v1/reports?entity=account", "/nowhere"} {
 		s.send(t, scenario{method: "GET", path: path})
 	}
@@ -113,8 +113,7 @@ func TestProblem_EveryCode(t *testing.T) {
 			}
 			continue
 		}
-		back, ok := errors.AsType[*crm.Error](p.err())
-		if !ok || *back != (crm.Error{Code: code, Op: "op", Item: "item", Message: "message"}) {
+		if back := p.Err(); *back != (crm.Error{Code: code, Op: "op", Item: "item", Message: "message"}) {
 			t.Errorf("%s comes back as %+v", code, back)
 		}
 	}
@@ -189,7 +188,7 @@ func TestNew_RefusesHalfAConfig(t *testing.T) {
 // benchstat; the budget is a ratio of 0.6.
 func BenchmarkPointRead(b *testing.B) {
 	s := newSite(b, nil)
-	made := s.mustCreate(b, "account", Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "tags": []string{"a", "b"}, "annual_revenue": "1000.50 EUR", "number_of_employees": 12,
+	made := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "tags": []string{"a", "b"}, "annual_revenue": "1000.50 EUR", "number_of_employees": 12,
 		"website": "https://example.com", "email": "x@example.com", "description": "A customer of ours", "billing_address": map[string]string{"city": "Lisboa", "country": "PT"}})
 	b.Run("tradepost", func(b *testing.B) { fetch(b, s.url+"/api/v1/account/"+made.Item.ID, s.token) })
 	bare := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -217,7 +216,7 @@ func BenchmarkPointRead_Witness(b *testing.B) {
 					c.Audit = openAudit(b, b.TempDir())
 				}
 			})
-			made := s.mustCreate(b, "account", Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "description": "A customer of ours"})
+			made := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "description": "A customer of ours"})
 			r := httptest.NewRequest("GET", "/api/v1/account/"+made.Item.ID, nil)
 			r.Header.Set("Authorization", "Bearer "+s.token)
 			b.ReportAllocs()

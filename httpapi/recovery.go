@@ -5,18 +5,12 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/seal"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/vault"
 )
-
-// A Recovery opens the vault of a branch that reaches no master.
-type Recovery struct {
-	Node crm.NodeID `json:"node"`
-	Lock string     `json:"lock"`
-	Key  string     `json:"key"` // 8 groups of 6 digits
-}
 
 // recovery answers POST /api/v1/node/{id}/recovery: the body has the lock that the branch shows, the
 // header Tradepost-Reason says why. Both are on the witness's disk before.
@@ -33,8 +27,8 @@ func (s *Server) recovery(w http.ResponseWriter, r *http.Request, caller Caller)
 	if err != nil {
 		return err
 	}
-	if strings.TrimSpace(r.Header.Get(headerReason)) == "" {
-		return app.Invalid(headerReason, "say who has asked for the key, and why; it is kept with your name")
+	if strings.TrimSpace(r.Header.Get(api.HeaderReason)) == "" {
+		return app.Invalid(api.HeaderReason, "say who has asked for the key, and why; it is kept with your name")
 	}
 	ring := s.cfg.Keys.Ring()
 	if !ring.Whole() {
@@ -51,7 +45,7 @@ func (s *Server) recovery(w http.ResponseWriter, r *http.Request, caller Caller)
 	}); err != nil {
 		return err
 	}
-	out := Recovery{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
+	out := api.Recovery{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
 	if node.Value(crm.NodeStatus).Str() == "removed" {
 		return &crm.Error{Code: crm.CodeRemoved, Op: "make recovery key", Item: node.Value(crm.NodeSite).Str(), Message: "the node was removed, so its vault stays shut"}
 	}

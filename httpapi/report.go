@@ -14,37 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A ReportText is a report's result as the API writes it. Values are written as
-// in records, dates of a bucket by its first day.
-type ReportText struct {
-	Columns []ColumnText        `json:"columns"`
-	Rows    [][]json.RawMessage `json:"rows"`
-	Totals  []json.RawMessage   `json:"totals"`            // by column; null for groups
-	Scanned int                 `json:"scanned"`           // records looked at
-	Mixed   int                 `json:"mixed"`             // records left out because their amounts are of different currencies
-	Omitted int                 `json:"omitted,omitempty"` // rows beyond the most that an answer has, if no limit was asked for; totals count them
-	Filter  string              `json:"filter,omitempty"`  // of the records that count, with the period
-	Before  []json.RawMessage   `json:"before,omitempty"`  // totals of the period before, if there is one and nothing is grouped
-
-	RateDate string        `json:"rate_date,omitempty"` // of amounts in one currency: the path to the day whose rate counts
-	Unrated  []UnratedText `json:"unrated,omitempty"`   // records left out because there is no exchange rate for their amounts
-}
-
-// An UnratedText tells of records of one currency that a report left out.
-type UnratedText struct {
-	Currency string `json:"currency"` // empty: their amounts state none
-	Records  int    `json:"records"`
-	First    string `json:"first,omitempty"` // of their days; empty: they have none
-	Last     string `json:"last,omitempty"`
-}
-
-// A ColumnText is a column of a report.
-type ColumnText struct {
-	Name   string `json:"name"`
-	Kind   string `json:"kind"`
-	Bucket string `json:"bucket,omitempty"` // day, week, month, quarter or year
-}
-
 // reportParams are those of a report; each but expand is a field of a [Summary].
 var reportParams = []string{"entity", "group", "measure", "filter", "period", "sort", "limit", "expand", "currency", "rate_date"}
 
@@ -88,9 +57,9 @@ func summaryOf(q params) (api.Summary, error) {
 // appendReport writes a ReportText, with its links as v shows them.
 func appendReport(dst []byte, result reports.Result, v *view) []byte {
 	groups := result.Def.Groups
-	columns := make([]ColumnText, 0, len(result.Columns))
+	columns := make([]api.ColumnText, 0, len(result.Columns))
 	for _, c := range result.Columns {
-		text := ColumnText{Name: c.Name, Kind: c.Kind.String()}
+		text := api.ColumnText{Name: c.Name, Kind: c.Kind.String()}
 		if c.Bucket != report.Exact {
 			text.Bucket = c.Bucket.String()
 		}
@@ -131,9 +100,9 @@ func appendUnrated(dst []byte, left []report.Unrated) []byte {
 	if len(left) == 0 {
 		return dst
 	}
-	var out []UnratedText
+	var out []api.UnratedText
 	for _, u := range left {
-		out = append(out, UnratedText{u.Currency, u.Records, u.First.String(), u.Last.String()})
+		out = append(out, api.UnratedText{Currency: u.Currency, Records: u.Records, First: u.First.String(), Last: u.Last.String()})
 	}
 	list, err := json.Marshal(out)
 	if err != nil {

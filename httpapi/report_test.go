@@ -13,13 +13,13 @@ import (
 // 100 EUR and 10 USD; the rate of the order's day counts, not that of the day it was wanted on.
 func TestReport_InOneCurrency(t *testing.T) {
 	s := newSite(t, nil)
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for day, rate := range map[string]string{"2026-10-01": "1.25", "2026-11-01": "2"} {
-		s.mustCreate(t, "exchange_rate", Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
+		s.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
 	}
 	for number, price := range map[string]string{"1": "100 EUR", "2": "10 USD", "3": "5 AUD"} {
-		order := s.mustCreate(t, "order", Fields{"account": acme, "number": number, "order_date": "2026-10-10", "required_date": "2026-11-10"}).Item.ID
-		s.mustCreate(t, "order_line", Fields{"order": order, "quantity": 3, "unit_price": price})
+		order := s.mustCreate(t, "order", api.Fields{"account": acme, "number": number, "order_date": "2026-10-10", "required_date": "2026-11-10"}).Item.ID
+		s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": 3, "unit_price": price})
 	}
 	for _, c := range []struct{ entity, measure, date, want string }{
 		{"order", "sum(total)", "", `[["EUR",{"amount":"324.00","currency":"EUR"}]] order_date [{AUD 1 2026-10-10 2026-10-10}]`},
@@ -41,7 +41,7 @@ func TestReport_InOneCurrency(t *testing.T) {
 func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
 	s := newSite(t, nil)
 	for n := 0; n < reports.MaxRows+2; {
-		m := MutationText{Intent: "test"}
+		m := api.MutationText{Intent: "test"}
 		for ; n < reports.MaxRows+2 && len(m.Ops) < 250; n++ {
 			name := fmt.Appendf(nil, `"p%d"`, n)
 			m.Ops = append(m.Ops, crm.OpText{Op: "create", Entity: "product", Fields: map[string]json.RawMessage{"name": name, "code": name}})

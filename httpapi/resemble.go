@@ -3,24 +3,12 @@ package httpapi
 import (
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/match"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Likeness is a record that may be the same as what a lead tells of.
-type Likeness struct {
-	ID      string   `json:"id"`
-	Title   string   `json:"title"`
-	Reasons []string `json:"reasons"` // "same name"; of an account also "Ana Silva is there"
-}
-
-// Likenesses are the records that a lead may be, the likeliest first.
-type Likenesses struct {
-	Accounts []Likeness `json:"accounts"`
-	Contacts []Likeness `json:"contacts"`
-}
 
 // Bounds of what is compared and offered.
 const (
@@ -45,8 +33,8 @@ func alike(rd *store.Reader, e *crm.Entity, draft *crm.Record) ([]match.Found, e
 
 // likenesses finds the accounts and contacts that resemble what a conversion would make of
 // the lead, and the accounts of those contacts.
-func likenesses(rd *store.Reader, lead *crm.Record) (Likenesses, error) {
-	out := Likenesses{Accounts: []Likeness{}, Contacts: []Likeness{}}
+func likenesses(rd *store.Reader, lead *crm.Record) (api.Likenesses, error) {
+	out := api.Likenesses{Accounts: []api.Likeness{}, Contacts: []api.Likeness{}}
 	c := sales.Conversion{Lead: lead}
 	ops, parts, err := c.Ops(rd.Schema())
 	if err != nil {
@@ -87,13 +75,13 @@ func likenesses(rd *store.Reader, lead *crm.Record) (Likenesses, error) {
 	return out, nil
 }
 
-func add(list []Likeness, e *crm.Entity, r *crm.Record, reasons ...string) []Likeness {
-	i := slices.IndexFunc(list, func(l Likeness) bool { return l.ID == r.ID.String() })
+func add(list []api.Likeness, e *crm.Entity, r *crm.Record, reasons ...string) []api.Likeness {
+	i := slices.IndexFunc(list, func(l api.Likeness) bool { return l.ID == r.ID.String() })
 	switch {
 	case i >= 0:
 		list[i].Reasons = append(list[i].Reasons, reasons...)
 	case len(list) < maxLikenesses:
-		list = append(list, Likeness{r.ID.String(), e.TitleOf(r), reasons})
+		list = append(list, api.Likeness{ID: r.ID.String(), Title: e.TitleOf(r), Reasons: reasons})
 	}
 	return list
 }

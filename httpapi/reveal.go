@@ -7,17 +7,11 @@ import (
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A Revealed is the answer to a reveal.
-type Revealed struct {
-	ID    string `json:"id"`
-	Field string `json:"field"`
-	Value string `json:"value"` // "" if the record has none
-}
 
 // maxReason bounds why somebody looks, in bytes.
 const maxReason = 500
@@ -67,7 +61,7 @@ func (s *Server) reveal(w http.ResponseWriter, r *http.Request, caller Caller) e
 	if err := w.(*recorder).look.reveal(f.Name, reason); err != nil {
 		return err
 	}
-	out := Revealed{ID: rec.ID.String(), Field: f.Name}
+	out := api.Revealed{ID: rec.ID.String(), Field: f.Name}
 	if v := rec.Value(f.ID); !v.IsNull() {
 		if out.Value, err = s.cfg.Keys.Ring().Open(e.ID, f.ID, v); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/jobs"
 )
 
@@ -137,7 +138,7 @@ func (s *Server) routes() []route {
 		{method: "GET", path: "/api/v1/jobs/{id}/cells", handle: s.ofJobs(s.wrongCells)},
 		{method: "PUT", path: "/api/v1/jobs/{id}/cells", handle: s.ofJobs(s.fixCells)},
 		{method: "POST", path: "/api/v1/jobs/{id}/start", handle: s.proven(s.ofJobs(s.startJob))},
-		{method: "POST", path: "/api/v1/jobs/{id}/cancel", handle: s.ofJobs(s.turnJob(func(j *jobs.Jobs, id int, _ string) (jobs.Job, error) { return j.Cancel(id) }))},
+		{method: "POST", path: "/api/v1/jobs/{id}/cancel", handle: s.ofJobs(s.turnJob(func(j *jobs.Jobs, id int, _ string) (api.Job, error) { return j.Cancel(id) }))},
 		{method: "POST", path: "/api/v1/jobs/{id}/resume", handle: s.proven(s.ofJobs(s.turnJob((*jobs.Jobs).Resume)))},
 		{method: "POST", path: "/api/v1/jobs/{id}/undo", handle: s.proven(s.ofJobs(s.turnJob((*jobs.Jobs).Undo)))},
 		{method: "GET", path: "/api/v1/jobs/{id}/failed", handle: s.ofJobs(s.failedRows)},

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
@@ -17,41 +18,14 @@ import (
 // maxExamples is how many records that break a rule a trial names.
 const maxExamples = 10
 
-// A RuleText is a rule as it is tried: with the fields of the entity "rule".
-type RuleText struct {
-	Name       string `json:"name,omitempty"`
-	Entity     string `json:"entity"`
-	Kind       string `json:"kind,omitempty"` // a crm.RuleKind; validation by default
-	Field      string `json:"field,omitempty"`
-	Expression string `json:"expression"`
-	Message    string `json:"message,omitempty"`
-
-	Record string `json:"record,omitempty"` // id of the only record to try it on
-	Last   int    `json:"last,omitempty"`   // how many of the newest records to try it on, at most 1000; 0: all
-}
-
-// A RuleTrial says what a rule would mean for the records that this node has.
-type RuleTrial struct {
-	Checked  int           `json:"checked"`  // records looked at
-	Broken   int           `json:"broken"`   // that break the rule, or would get another value
-	Examples []RuleExample `json:"examples"` // of those, the first ones
-}
-
-// A RuleExample is a record that breaks a rule.
-type RuleExample struct {
-	ID      string `json:"id"`
-	Title   string `json:"title"`
-	Message string `json:"message"`
-}
-
 // testRule answers POST /api/v1/rules/test with a RuleText. Nothing is changed.
 func (s *Server) testRule(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	t := RuleText{Kind: string(crm.RuleValidation)}
+	t := api.RuleText{Kind: string(crm.RuleValidation)}
 	if err := readShape(w, r, shape{"name": &t.Name, "entity": &t.Entity, "kind": &t.Kind, "field": &t.Field, "expression": &t.Expression, "message": &t.Message, "record": &t.Record, "last": &t.Last}); err != nil {
 		return err
 	}
 	return s.answer(w, r, caller.Actor, "report", func(rd *store.Reader, p *page) (int, error) {
-		out, err := t.try(r.Context(), rd)
+		out, err := tryRule(r.Context(), t, rd)
 		if err != nil {
 			return out.Checked, err
 		}
@@ -59,8 +33,8 @@ func (s *Server) testRule(w http.ResponseWriter, r *http.Request, caller Caller)
 	})
 }
 
-func (t RuleText) try(ctx context.Context, rd *store.Reader) (RuleTrial, error) {
-	out := RuleTrial{Examples: []RuleExample{}}
+func tryRule(ctx context.Context, t api.RuleText, rd *store.Reader) (api.RuleTrial, error) {
+	out := api.RuleTrial{Examples: []api.RuleExample{}}
 	kinds := rd.Schema().EntityByID(crm.EntityRule).FieldByID(crm.RuleKindField)
 	if err := kinds.Check(crm.ChoiceValue(t.Kind)); err != nil {
 		return out, err
@@ -69,7 +43,7 @@ func (t RuleText) try(ctx context.Context, rd *store.Reader) (RuleTrial, error) 
 	if err != nil {
 		return out, err
 	}
-	for rec, err := range t.records(rd, trial.Entity()) {
+	for rec, err := range ruleRecords(t, rd, trial.Entity()) {
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -85,14 +59,14 @@ func (t RuleText) try(ctx context.Context, rd *store.Reader) (RuleTrial, error) 
 			continue
 		}
 		if out.Broken++; out.Broken <= maxExamples {
-			out.Examples = append(out.Examples, RuleExample{rec.ID.String(), trial.Entity().TitleOf(rec), message})
+			out.Examples = append(out.Examples, api.RuleExample{ID: rec.ID.String(), Title: trial.Entity().TitleOf(rec), Message: message})
 		}
 	}
 	return out, nil
 }
 
-// records yields those to try the rule on.
-func (t RuleText) records(rd *store.Reader, e *crm.Entity) iter.Seq2[*crm.Record, error] {
+// ruleRecords yields those to try the rule on.
+func ruleRecords(t api.RuleText, rd *store.Reader, e *crm.Entity) iter.Seq2[*crm.Record, error] {
 	if t.Record == "" && t.Last == 0 {
 		return rd.Scan(e)
 	}
@@ -130,14 +104,6 @@ func (t RuleText) records(rd *store.Reader, e *crm.Entity) iter.Seq2[*crm.Record
 // appliedPage is how many records a request looks at that applies a rule.
 const appliedPage = 500
 
-// A RuleApplied says how far a computed field has come.
-type RuleApplied struct {
-	Checked int    `json:"checked"`        // records looked at
-	Changed int    `json:"changed"`        // that had another value
-	Kept    int    `json:"kept"`           // that keep theirs, because with the new one they would break a rule
-	Next    string `json:"next,omitempty"` // cursor to go on with; "" at the end
-}
-
 // applyRule answers POST /api/v1/rules/apply {"name":…,"cursor":…}: it has the next records
 // decided anew whose field is not what the rule computes.
 func (s *Server) applyRule(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -145,7 +111,7 @@ func (s *Server) applyRule(w http.ResponseWriter, r *http.Request, caller Caller
 	if err := readShape(w, r, shape{"name": &name, "cursor": &cursor}); err != nil {
 		return err
 	}
-	var out RuleApplied
+	var out api.RuleApplied
 	ed, err := s.plan(w, r, caller, func(rd *store.Reader, ed *edit) (err error) {
 		ed.Intent = "rule.apply"
 		ed.Ops, out, err = stale(rd, name, cursor)
@@ -184,8 +150,8 @@ func (s *Server) decideAnew(ctx context.Context, caller Caller, req crm.Request)
 }
 
 // stale returns ops without fields for the records of a page that the rule is to work out.
-func stale(rd *store.Reader, name, cursor string) ([]crm.Op, RuleApplied, error) {
-	var out RuleApplied
+func stale(rd *store.Reader, name, cursor string) ([]crm.Op, api.RuleApplied, error) {
+	var out api.RuleApplied
 	i := slices.IndexFunc(rd.Schema().Rules, func(r *crm.Rule) bool { return r.Name == name && r.Active && r.Kind == crm.RuleComputed })
 	if i < 0 {
 		return nil, out, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no rule of that name that is in force computes a field"}
@@ -208,20 +174,5 @@ func stale(rd *store.Reader, name, cursor string) ([]crm.Op, RuleApplied, error)
 			ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Seen: rd.Token(rec)})
 		}
 	}
-	return ops, RuleApplied{Checked: len(page.Records), Changed: len(ops), Next: page.Next}, nil
-}
-
-// ApplyRule brings the next records that are there already to what a computed field of
-// theirs should be; cursor is "" first, and then the Next of the call before.
-func (c *Client) ApplyRule(ctx context.Context, name, cursor string) (RuleApplied, error) {
-	var out RuleApplied
-	_, err := c.do(ctx, request{method: "POST", path: path("rules", "apply"), body: map[string]string{"name": name, "cursor": cursor}}, &out)
-	return out, err
-}
-
-// TestRule says what a rule would mean for the records of the node. Nothing is changed.
-func (c *Client) TestRule(ctx context.Context, t RuleText) (RuleTrial, error) {
-	var out RuleTrial
-	_, err := c.do(ctx, request{method: "POST", path: path("rules", "test"), body: t}, &out)
-	return out, err
+	return ops, api.RuleApplied{Checked: len(page.Records), Changed: len(ops), Next: page.Next}, nil
 }

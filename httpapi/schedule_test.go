@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/mail"
 	"github.com/tradepost-crm/tradepost/mail/mailtest"
@@ -17,9 +19,9 @@ func TestSchedule(t *testing.T) {
 	sink := mailtest.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	s := newSite(t, func(c *Config) { c.Self, c.Mail, c.Address = 7, sender, "https://lisbon.example.com" })
-	report := s.mustCreate(t, "saved_report", Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
-	for _, wrong := range []Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
-		fields := Fields{"report": report, "every": "day", "to": "ana@example.com"}
+	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
+	for _, wrong := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
+		fields := api.Fields{"report": report, "every": "day", "to": "ana@example.com"}
 		for name, value := range wrong {
 			fields[name] = value
 		}
@@ -27,7 +29,7 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("%v: %v", wrong, err)
 		}
 	}
-	s.mustCreate(t, "report_schedule", Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": 7})
+	s.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": 7})
 	look := func(after time.Duration, want int) {
 		t.Helper()
 		s.mu.Lock()
@@ -51,7 +53,7 @@ func TestSchedule(t *testing.T) {
 	look(24*time.Hour, 0)
 	s.server.cfg.Self, sender.Server = 7, "127.0.0.1:1"
 	look(0, 0)
-	page, _, err := s.client.Page(t.Context(), "report_schedule", Query{})
+	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
 	if page.Items[0].Text("trouble") == "" {
 		t.Error("nobody is told that the report did not leave")

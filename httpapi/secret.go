@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/insider"
 )
@@ -12,13 +13,7 @@ const codeSecret crm.Code = "secret_in_text"
 // A pasted secret is one that an edit has put into a record.
 type pasted struct {
 	subject
-	Warning
-}
-
-// A Warning is about an edit that stands.
-type Warning struct {
-	Field   string `json:"field"`
-	Message string `json:"message"` // what is wrong and what to do; never what was entered
+	api.Warning
 }
 
 // pastedIn finds the secrets in texts that people enter.
@@ -34,8 +29,8 @@ func pastedIn(schema *crm.Schema, ops []crm.Op) (out []pasted) {
 				continue
 			}
 			for _, kind := range insider.Secrets(c.Value.Str()) {
-				out = append(out, pasted{subject{e, op.Record}, Warning{f.Name,
-					f.Label + " of this " + e.Label + " holds what looks like " + kind + ". Everybody sees it who sees the record, and its history keeps it: take it out, and have it replaced where it is valid"}})
+				out = append(out, pasted{subject{e, op.Record}, api.Warning{Field: f.Name,
+					Message: f.Label + " of this " + e.Label + " holds what looks like " + kind + ". Everybody sees it who sees the record, and its history keeps it: take it out, and have it replaced where it is valid"}})
 			}
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // Who opens a record that is marked is told of to its owner, once an hour.
@@ -45,7 +47,7 @@ func TestSecrets(t *testing.T) {
 	}
 	key := "AKIA" + "IOSFODNN7EXAMPLE"
 	answer := m.do(t, "ana@example.com", "POST", "/api/v1/account", `{"name":"Acme","territory":"lis","description":"their key is `+key+`"}`, 201)
-	var w Written
+	var w api.Written
 	must(t, json.Unmarshal([]byte(answer), &w))
 	if len(w.Warnings) != 1 || w.Warnings[0].Field != "description" || !strings.Contains(w.Warnings[0].Message, "an AWS access key") {
 		t.Errorf("warnings %+v", w.Warnings)

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/keyring"
 	"github.com/tradepost-crm/tradepost/store"
@@ -34,7 +35,6 @@ const (
 	writeTimeout  = 90 * time.Second
 	idleTimeout   = 2 * time.Minute
 	stopTimeout   = 10 * time.Second
-	maxHeader     = 64 << 10 // bytes
 )
 
 // A Server answers the requests of one node.
@@ -110,7 +110,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // closes ln. A Server runs once.
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	server := &http.Server{Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
+		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeader, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
 	failed := make(chan error, 1)
 	var serving sync.WaitGroup
 	serving.Go(func() { failed <- server.Serve(ln) })
@@ -146,7 +146,7 @@ func (s *Server) wrap(rt route) http.Handler {
 		start, id := s.now(), s.requestID(r)
 		r, span := s.beginSpan(rt, r)
 		rec := &recorder{ResponseWriter: w, span: span, look: s.look(duty, r, id, start)}
-		w.Header()[headerRequestID] = []string{id}
+		w.Header()[api.HeaderRequestID] = []string{id}
 		protect(w.Header(), r)
 		s.metrics.inFlight.Inc()
 		if r.ContentLength > 0 {
@@ -359,7 +359,7 @@ func requestPrefix(rand interface{ Read([]byte) (int, error) }) string {
 
 // requestID returns the caller's id of the request if it is a plain word, else a new one.
 func (s *Server) requestID(r *http.Request) string {
-	if id := r.Header.Get(headerRequestID); id != "" && len(id) <= 64 && !strings.ContainsFunc(id, unplain) {
+	if id := r.Header.Get(api.HeaderRequestID); id != "" && len(id) <= 64 && !strings.ContainsFunc(id, unplain) {
 		return id
 	}
 	return s.requestPrefix + strconv.FormatUint(s.requests.Add(1), 10)

@@ -11,16 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/access"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/meter"
 	"github.com/tradepost-crm/tradepost/store"
-)
-
-// The codes of a node that sends clients elsewhere. Nothing of the request was done.
-const (
-	CodeNotServing crm.Code = "not_serving"     // the node is drained, or the role is off
-	CodeRestarting crm.Code = "node_restarting" // it is back in a moment
 )
 
 // Serving is what a server does for clients now. Any goroutine may use it.
@@ -76,11 +71,11 @@ func (v *Serving) refusal(role discovery.Role, actor string) error {
 	}
 	switch {
 	case own.Drain.Given():
-		return refuse(CodeNotServing, "it is drained")
+		return refuse(api.CodeNotServing, "it is drained")
 	case own.Services[role].State == discovery.Off && access.Asks(actor):
-		return refuse(CodeNotServing, "its role "+string(role)+" is off")
+		return refuse(api.CodeNotServing, "its role "+string(role)+" is off")
 	case v.closing.Load():
-		return refuse(CodeRestarting, "it restarts, and is back in a moment")
+		return refuse(api.CodeRestarting, "it restarts, and is back in a moment")
 	}
 	return nil
 }

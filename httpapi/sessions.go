@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -15,7 +16,7 @@ func (s *Server) listSessions(w http.ResponseWriter, r *http.Request, c Caller) 
 	if err != nil {
 		return err
 	}
-	out := []SessionText{}
+	out := []api.SessionText{}
 	if err := s.eachSession(r, c, func(x auth.Session) {
 		if q.text("actor") == "" || crm.FoldText(q.text("actor")) == crm.FoldText(x.Actor) {
 			out = append(out, sessionText(x, c.Session))

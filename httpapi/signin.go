@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/signin"
 	"github.com/tradepost-crm/tradepost/store"
@@ -96,23 +96,8 @@ func visitorOf(r *http.Request) signin.Visitor {
 	return signin.Visitor{Address: addressOf(r), Agent: r.UserAgent(), Origin: scheme + r.Host}
 }
 
-// SessionText is a person who is signed in, as the API shows it.
-type SessionText struct {
-	ID        string     `json:"id"`
-	Actor     string     `json:"actor"` // e-mail address
-	Way       string     `json:"way"`   // how he proved who he is
-	Address   string     `json:"address"`
-	Agent     string     `json:"agent"`
-	Made      time.Time  `json:"made"`
-	Seen      time.Time  `json:"seen"`
-	Confirmed *time.Time `json:"confirmed,omitempty"` // when he last did; left out: somebody else vouched for him
-	Current   bool       `json:"current,omitempty"`   // it is the one of this request
-	May       []string   `json:"may,omitempty"`       // of this session: what of an administrator's work is his: administer (all rights), audit, approve (emergencies) and erase (persons)
-	Owes      string     `json:"owes,omitempty"`      // set_up or confirm: nothing else is served before he has added, or shown, more than a password
-}
-
-func sessionText(x auth.Session, current string) SessionText {
-	t := SessionText{ID: x.ID, Actor: x.Actor, Way: x.Way, Address: x.Address, Agent: x.Agent, Made: x.Made, Seen: x.Seen, Current: x.ID == current}
+func sessionText(x auth.Session, current string) api.SessionText {
+	t := api.SessionText{ID: x.ID, Actor: x.Actor, Way: x.Way, Address: x.Address, Agent: x.Agent, Made: x.Made, Seen: x.Seen, Current: x.ID == current}
 	if !x.Confirmed.IsZero() {
 		t.Confirmed = &x.Confirmed
 	}

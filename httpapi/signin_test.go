@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/signin"
@@ -45,7 +46,7 @@ func newDoor(t *testing.T) *door {
 	d.open(t)
 	for name, id := range map[string]*string{"ana": &d.ana, "rui": &d.rui} {
 		role := map[string]string{"ana": "sales", "rui": "admin"}[name]
-		var made Written
+		var made api.Written
 		must(t, json.Unmarshal([]byte(d.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, name, name, role), 201)), &made))
 		var rec struct{ ID string }
 		must(t, json.Unmarshal(made.Record, &rec))
@@ -172,7 +173,7 @@ func TestSignIn_StepUp(t *testing.T) {
 func TestSignIn_StepUpForPeople(t *testing.T) {
 	d := newDoor(t)
 	made := d.do(t, "system", "POST", "/api/v1/contact", `{"last_name":"Rocha"}`, 201)
-	var contact Written
+	var contact api.Written
 	must(t, json.Unmarshal([]byte(made), &contact))
 	var rec struct{ ID string }
 	must(t, json.Unmarshal(contact.Record, &rec))
@@ -226,7 +227,7 @@ func TestSignIn_TwoProofs(t *testing.T) {
 	d.pass(time.Second)
 	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("sales", "*").String(), `{"read":"all","two_proofs":true}`, 200)
 	v.want(t, "GET", "/api/v1/account", "", 403, "second_proof_required") // another change lets nobody in
-	var made PicturedTOTP
+	var made api.PicturedTOTP
 	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &made))
 	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(made.Secret).Code(d.clock())+`"}`, 201, "recovery_codes")
 	v.want(t, "GET", "/api/v1/account", "", 200, "")
@@ -274,7 +275,7 @@ func TestSignIn_Telephone(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
 	v.enter(t, "ana")
-	var made PicturedTOTP
+	var made api.PicturedTOTP
 	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "data:image/png")), &made))
 	code := auth.TOTP(made.Secret).Code(d.clock())
 	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, 400, "newest")
@@ -305,7 +306,7 @@ func TestSignIn_Telephone(t *testing.T) {
 func TestSignIn_Invitation(t *testing.T) {
 	d := newDoor(t)
 	invite := func(body string) string {
-		var in Invitation
+		var in api.Invitation
 		must(t, json.Unmarshal([]byte(d.do(t, "system", "POST", "/api/v1/user/"+d.ana+"/invitation", body, 201)), &in))
 		_, secret, _ := strings.Cut(in.Path, "=")
 		return secret
@@ -554,7 +555,7 @@ func TestSignIn_RecoveryRace(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
 	v.enter(t, "ana")
-	var made PicturedTOTP
+	var made api.PicturedTOTP
 	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &made))
 	var out struct {
 		Codes []string `json:"recovery_codes"`

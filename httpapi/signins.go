@@ -3,21 +3,12 @@ package httpapi
 import (
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A SignIn is how a user signs in, and when he was last here.
-type SignIn struct {
-	User    string     `json:"user"`              // id
-	Ways    []string   `json:"ways"`              // password, totp, passkey or identity
-	Invited *time.Time `json:"invited,omitempty"` // until when an invitation waits for him
-	Seen    *time.Time `json:"seen,omitempty"`    // at this node in the last 28 days, to the hour unless he is signed in
-	Now     bool       `json:"now,omitempty"`     // he is signed in
-}
 
 // listSignIns answers GET /api/v1/sign-ins.
 func (s *Server) listSignIns(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -45,10 +36,10 @@ func (s *Server) listSignIns(w http.ResponseWriter, r *http.Request, caller Call
 	if err != nil {
 		return err
 	}
-	found := map[string]*SignIn{}
-	of := func(user string) *SignIn {
+	found := map[string]*api.SignIn{}
+	of := func(user string) *api.SignIn {
 		if found[user] == nil {
-			found[user] = &SignIn{User: user, Ways: []string{}}
+			found[user] = &api.SignIn{User: user, Ways: []string{}}
 		}
 		return found[user]
 	}
@@ -75,7 +66,7 @@ func (s *Server) listSignIns(w http.ResponseWriter, r *http.Request, caller Call
 			in.Now, in.Seen = true, &x.Seen
 		}
 	}
-	out := Items[*SignIn]{Items: []*SignIn{}}
+	out := api.Items[*api.SignIn]{Items: []*api.SignIn{}}
 	for _, user := range names(found) {
 		out.Items = append(out.Items, found[user])
 	}

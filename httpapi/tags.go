@@ -2,21 +2,14 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A TagCount is an element of a set field, and how many records have it.
-type TagCount struct {
-	Tag   string `json:"tag"`
-	Count int    `json:"count"`
-}
 
 // listTags answers GET /api/v1/tags?entity=&field=: what the records that this node holds
 // have in a set field, the most frequent first.
@@ -41,18 +34,11 @@ func (s *Server) listTags(w http.ResponseWriter, r *http.Request, caller Caller)
 		if err != nil {
 			return 0, err
 		}
-		out := Items[TagCount]{Items: []TagCount{}}
+		out := api.Items[api.TagCount]{Items: []api.TagCount{}}
 		for _, tag := range names(counts) {
-			out.Items = append(out.Items, TagCount{tag, counts[tag]})
+			out.Items = append(out.Items, api.TagCount{Tag: tag, Count: counts[tag]})
 		}
-		slices.SortStableFunc(out.Items, func(a, b TagCount) int { return cmp.Compare(b.Count, a.Count) })
+		slices.SortStableFunc(out.Items, func(a, b api.TagCount) int { return cmp.Compare(b.Count, a.Count) })
 		return len(out.Items), p.marshal(out)
 	})
-}
-
-// Tags returns what the records of an entity have in a set field, "tags" if it is "".
-func (c *Client) Tags(ctx context.Context, entity, field string) ([]TagCount, error) {
-	q := url.Values{"entity": {entity}}
-	set(q, "field", field)
-	return items[TagCount](ctx, c, request{method: "GET", path: path("tags"), query: q})
 }

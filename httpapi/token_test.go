@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // A token is judged by what it names, not by how high its numbers are.
@@ -24,9 +26,9 @@ func TestToken_VouchesForWhatItNames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, nil)
-			made := s.mustCreate(t, "account", Fields{"name": "Acme", "rating": "cold"})
+			made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
 			token := strings.NewReplacer("REV", fmt.Sprint(made.Outcome.Rev), "SEQ", fmt.Sprint(made.Seq)).Replace(c.token)
-			out, err := s.client.Patch(t.Context(), "account", made.Item.ID, token, Fields{"rating": "hot"}, 0)
+			out, err := s.client.Patch(t.Context(), "account", made.Item.ID, token, api.Fields{"rating": "hot"}, 0)
 			must(t, err)
 			if out.Outcome.Kind != c.outcome || out.Item.Text("rating") != "hot" {
 				t.Errorf("with %s: %+v %s", token, out.Outcome, out.Record)
@@ -41,9 +43,9 @@ func TestToken_VouchesForWhatItNames(t *testing.T) {
 // token of the body.
 func TestToken_IsDescribed(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	s.hold()
-	edited, err := s.client.Patch(t.Context(), "account", made.Item.ID, made.Item.Token, Fields{"rating": "hot"}, 0)
+	edited, err := s.client.Patch(t.Context(), "account", made.Item.ID, made.Item.Token, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	_, doc := s.send(t, scenario{method: "GET", path: "/openapi.json"})
 	found := regexp.MustCompile(`"pattern":"(\^\[0-9a-z\][^"]*)"`).FindStringSubmatch(doc)

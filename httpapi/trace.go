@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/tracing"
 )
 
@@ -36,7 +37,7 @@ func (s *Server) endSpan(rt route, w *recorder, r *http.Request, took time.Durat
 	}
 	slow := took >= slowRequest && !strings.HasPrefix(w.Header().Get("Content-Type"), "text/event-stream")
 	attrs := []slog.Attr{slog.String("http.request.method", rt.method), slog.String("http.route", rt.under+rt.path),
-		slog.Int("http.response.status_code", w.status), slog.String("request_id", w.Header().Get(headerRequestID))}
+		slog.Int("http.response.status_code", w.status), slog.String("request_id", w.Header().Get(api.HeaderRequestID))}
 	if slow {
 		s.log.LogAttrs(r.Context(), slog.LevelInfo, "a request was slow", append(attrs, slog.Duration("took", took))...)
 	}

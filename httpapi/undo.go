@@ -5,52 +5,13 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// An UndoText names the edit that is to be taken back: by its receipt, or as part of a
-// mass update; the caller's last one if it names none.
-type UndoText struct {
-	Node   crm.NodeID `json:"node,omitempty"`
-	Seq    crm.Seq    `json:"seq,omitempty"`
-	Part   string     `json:"part,omitempty"`    // id of a mass_update_part
-	DryRun bool       `json:"dry_run,omitempty"` // only say what would be done
-}
-
-// An Undone says what was taken back.
-type Undone struct {
-	Node  crm.NodeID  `json:"node"` // of the edit that was taken back
-	Seq   crm.Seq     `json:"seq"`
-	By    string      `json:"by"`
-	At    time.Time   `json:"at"`
-	Back  []PutBack   `json:"back"`
-	Left  []LeftAlone `json:"left"`  // what is not so any more, and stays
-	Edits []Written   `json:"edits"` // that have taken it back; none of a dry run
-}
-
-// A PutBack is a record that is as it was, and what had to be done for it.
-type PutBack struct {
-	Entity string       `json:"entity"`
-	Record string       `json:"record"`
-	Title  string       `json:"title"`
-	Ops    []crm.OpText `json:"ops"`
-}
-
-// A LeftAlone is a field, or a whole record, that an undo does not touch.
-type LeftAlone struct {
-	Entity  string     `json:"entity"`
-	Record  string     `json:"record"`
-	Title   string     `json:"title"`
-	Field   string     `json:"field,omitempty"`
-	By      string     `json:"by,omitempty"` // who has changed it since
-	At      *time.Time `json:"at,omitempty"`
-	Message string     `json:"message"`
-}
 
 // undo answers POST /api/v1/undo with an UndoText.
 func (s *Server) undo(w http.ResponseWriter, r *http.Request, caller Caller) error {
@@ -61,7 +22,7 @@ func (s *Server) undo(w http.ResponseWriter, r *http.Request, caller Caller) err
 	var u *undoing
 	ed, err := s.plan(w, r, caller, func(rd *store.Reader, ed *edit) (err error) {
 		ed.Intent = "undo"
-		u, err = t.plan(rd, caller.Actor)
+		u, err = planUndo(t, rd, caller.Actor)
 		if err == nil && access.Empowers(rd.Schema(), slices.Concat(u.groups...)) {
 			err = caller.RequireRecentSession(s.now()) // before the first part, so that none is undone alone
 		}
@@ -79,8 +40,8 @@ func (s *Server) undo(w http.ResponseWriter, r *http.Request, caller Caller) err
 	return writeJSON(w, http.StatusOK, u.done)
 }
 
-func readUndo(w http.ResponseWriter, r *http.Request) (UndoText, error) {
-	var t UndoText
+func readUndo(w http.ResponseWriter, r *http.Request) (api.UndoText, error) {
+	var t api.UndoText
 	var node, seq json.RawMessage
 	if err := readShape(w, r, shape{"node": &node, "seq": &seq, "part": &t.Part, "dry_run": &t.DryRun}); err != nil {
 		return t, err
@@ -133,9 +94,9 @@ func (s *Server) takeBackAll(ctx context.Context, caller Caller, ed edit, u *und
 		if ed.wait > 0 && receipt.Outcome == nil {
 			s.await(ctx, &receipt, ed.wait)
 		}
-		u.done.Edits = append(u.done.Edits, Written{Saved: saved(receipt), Node: receipt.Node, Seq: receipt.Seq, Outcome: outcomeText(receipt.Outcome)})
+		u.done.Edits = append(u.done.Edits, api.Written{Saved: saved(receipt), Node: receipt.Node, Seq: receipt.Seq, Outcome: outcomeText(receipt.Outcome)})
 		return nil
-	case !each || !ofRecords(err):
+	case !each || !api.RecordError(crm.CodeOf(err)):
 		return err
 	case len(groups) == 1:
 		u.refuse(groups[0][0].Record.String(), err)
@@ -146,18 +107,4 @@ func (s *Server) takeBackAll(ctx context.Context, caller Caller, ed edit, u *und
 		return err
 	}
 	return s.takeBackAll(ctx, caller, ed, u, groups[half:], each)
-}
-
-// ofRecords reports whether an error says something of the records of an edit, rather
-// than of the node or of who asks.
-func ofRecords(err error) bool {
-	status := problemOf(err).Status
-	return status >= 400 && status < 500 && status != http.StatusUnauthorized && crm.CodeOf(err) != crm.CodeForbidden
-}
-
-// Undo takes an edit back, and names what it leaves alone because it was changed since.
-func (c *Client) Undo(ctx context.Context, t UndoText, w Wait) (Undone, error) {
-	var out Undone
-	_, err := c.do(ctx, request{method: "POST", path: path("undo"), query: w.query(), body: t}, &out)
-	return out, err
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -13,7 +15,7 @@ import (
 // wantText fails if a record's fields, joined by blanks, are not the text.
 func (s *site) wantText(t *testing.T, entity, id, text string, fields ...string) {
 	t.Helper()
-	it, _, err := s.client.Get(t.Context(), entity, id, Asked{})
+	it, _, err := s.client.Get(t.Context(), entity, id, client.Asked{})
 	must(t, err)
 	var got []string
 	for _, f := range fields {
@@ -26,9 +28,9 @@ func (s *site) wantText(t *testing.T, entity, id, text string, fields ...string)
 
 func TestUndo_ByReceiptAndTheLastOne(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme", "phone": "112", "tags": []string{"old"}})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112", "tags": []string{"old"}})
 	id := made.Item.ID
-	first, err := s.client.Patch(t.Context(), "account", id, "", Fields{"name": "Acme Lda", "phone": "113", "tags": map[string]any{"add": []string{"vip"}}}, 0)
+	first, err := s.client.Patch(t.Context(), "account", id, "", api.Fields{"name": "Acme Lda", "phone": "113", "tags": map[string]any{"add": []string{"vip"}}}, 0)
 	must(t, err)
 	rec, err := crm.ParseRecordID(id)
 	must(t, err)
@@ -36,7 +38,7 @@ func TestUndo_ByReceiptAndTheLastOne(t *testing.T) {
 	must(t, err)
 	s.far(now, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}}})
 
-	by := UndoText{Node: first.Node, Seq: first.Seq, DryRun: true}
+	by := api.UndoText{Node: first.Node, Seq: first.Seq, DryRun: true}
 	dry, err := s.client.Undo(t.Context(), by, 0)
 	must(t, err)
 	s.wantText(t, "account", id, "Acme Lda 114 old;vip", "name", "phone", "tags")
@@ -51,10 +53,10 @@ func TestUndo_ByReceiptAndTheLastOne(t *testing.T) {
 		t.Errorf("the undo tells %+v", done)
 	}
 
-	_, err = s.client.Undo(t.Context(), UndoText{}, 0) // of the undo
+	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0) // of the undo
 	must(t, err)
 	s.wantText(t, "account", id, "Acme Lda 114 old;vip", "name", "phone", "tags")
-	if _, err := s.client.Undo(t.Context(), UndoText{Node: 77, Seq: 1}, 0); crm.CodeOf(err) != crm.CodeNotFound {
+	if _, err := s.client.Undo(t.Context(), api.UndoText{Node: 77, Seq: 1}, 0); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("an edit of a node that there is not: %v", err)
 	}
 }
@@ -63,27 +65,27 @@ func TestUndo_ByReceiptAndTheLastOne(t *testing.T) {
 // that it had.
 func TestUndo_MadeAndDeleted(t *testing.T) {
 	s := newSite(t, nil)
-	account := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	order := s.mustCreate(t, "order", Fields{"account": account, "order_date": "2026-01-01"}).Item.ID
-	line := s.mustCreate(t, "order_line", Fields{"order": order, "quantity": "2", "unit_price": "10 EUR"}).Item.ID
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	order := s.mustCreate(t, "order", api.Fields{"account": account, "order_date": "2026-01-01"}).Item.ID
+	line := s.mustCreate(t, "order_line", api.Fields{"order": order, "quantity": "2", "unit_price": "10 EUR"}).Item.ID
 	s.wantText(t, "order", order, "20.00 EUR", "total")
 	_, err := s.client.Delete(t.Context(), "order", order, "", 0)
 	must(t, err)
 
-	bin, err := s.client.Bin(t.Context(), BinQuery{})
+	bin, err := s.client.Bin(t.Context(), client.BinQuery{})
 	must(t, err)
 	if len(bin.Items) != 1 || bin.Items[0].ID != order || bin.Items[0].With != 1 || bin.Items[0].DeletedBy != "ana" {
 		t.Errorf("the bin holds %+v", bin.Items)
 	}
-	_, err = s.client.Undo(t.Context(), UndoText{}, 0)
+	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 	must(t, err)
 	s.wantText(t, "order", order, "20.00 EUR", "total")
 	s.wantText(t, "order_line", line, "2", "quantity")
 
-	mistake := s.mustCreate(t, "account", Fields{"name": "Mistake"}).Item.ID
-	_, err = s.client.Undo(t.Context(), UndoText{}, 0)
+	mistake := s.mustCreate(t, "account", api.Fields{"name": "Mistake"}).Item.ID
+	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 	must(t, err)
-	if _, _, err := s.client.Get(t.Context(), "account", mistake, Asked{}); crm.CodeOf(err) != crm.CodeDeleted {
+	if _, _, err := s.client.Get(t.Context(), "account", mistake, client.Asked{}); crm.CodeOf(err) != crm.CodeDeleted {
 		t.Errorf("what was made by mistake: %v", err)
 	}
 }
@@ -92,12 +94,12 @@ func TestMassUpdate(t *testing.T) {
 	s := newSite(t, nil)
 	var ids []string
 	for i := range 250 {
-		ids = append(ids, s.mustCreate(t, "account", Fields{"name": fmt.Sprintf("Account %03d", i), "description": "old", "tags": []string{"a"}}).Item.ID)
+		ids = append(ids, s.mustCreate(t, "account", api.Fields{"name": fmt.Sprintf("Account %03d", i), "description": "old", "tags": []string{"a"}}).Item.ID)
 	}
-	s.mustCreate(t, "rule", Fields{"name": "seven", "entity": "account", "kind": "validation", "expression": `name != "Account 007" || description != "new"`, "message": "Seven stays as it is"})
+	s.mustCreate(t, "rule", api.Fields{"name": "seven", "entity": "account", "kind": "validation", "expression": `name != "Account 007" || description != "new"`, "message": "Seven stays as it is"})
 	told := 0
-	m := MassUpdate{Entity: "account", Filter: `description == "old"`, Verb: "patch", Set: Fields{"description": "new"}, Add: map[string][]string{"tags": {"b"}}, Name: "description=new"}
-	res, err := s.client.MassUpdate(t.Context(), m, func(MassResult) { told++ })
+	m := client.MassUpdate{Entity: "account", Filter: `description == "old"`, Verb: "patch", Set: api.Fields{"description": "new"}, Add: map[string][]string{"tags": {"b"}}, Name: "description=new"}
+	res, err := s.client.MassUpdate(t.Context(), m, func(client.MassResult) { told++ })
 	must(t, err)
 	if res.Changed != 249 || len(res.Refused) != 1 || res.Refused[0].Title != "Account 007" || !strings.Contains(res.Refused[0].Message, "Seven stays") || told < 4 {
 		t.Errorf("told %d times: %+v", told, res)
@@ -105,11 +107,11 @@ func TestMassUpdate(t *testing.T) {
 	s.wantText(t, "account", ids[0], "new a;b", "description", "tags")
 	s.wantText(t, "account", ids[7], "old a", "description", "tags")
 	s.wantText(t, "mass_update", res.ID, "done 249 1", "status", "changed", "refused")
-	if _, err := s.client.Undo(t.Context(), UndoText{}, 0); crm.CodeOf(err) != crm.CodeConflict || !strings.Contains(err.Error(), res.ID) {
+	if _, err := s.client.Undo(t.Context(), api.UndoText{}, 0); crm.CodeOf(err) != crm.CodeConflict || !strings.Contains(err.Error(), res.ID) {
 		t.Errorf("the undo of the last edit, which was a mass update: %v", err)
 	}
 
-	_, err = s.client.Patch(t.Context(), "account", ids[3], "", Fields{"description": "newer"}, 0)
+	_, err = s.client.Patch(t.Context(), "account", ids[3], "", api.Fields{"description": "newer"}, 0)
 	must(t, err)
 	undone, err := s.client.UndoMassUpdate(t.Context(), res.ID, false)
 	must(t, err)
@@ -123,12 +125,12 @@ func TestMassUpdate(t *testing.T) {
 	if len(again.Back) != 0 {
 		t.Errorf("a second undo changes %+v", again.Back)
 	}
-	if _, err := s.client.Undo(t.Context(), UndoText{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "mass undo") {
+	if _, err := s.client.Undo(t.Context(), api.UndoText{}, 0); crm.CodeOf(err) != crm.CodeConflict || strings.Contains(err.Error(), "mass undo") {
 		t.Errorf("the undo of the last edit, which took back a mass update: %v", err)
 	}
 
 	last := undone.Edits[len(undone.Edits)-1] // of the first records
-	_, err = s.client.Undo(t.Context(), UndoText{Node: last.Node, Seq: last.Seq}, 0)
+	_, err = s.client.Undo(t.Context(), api.UndoText{Node: last.Node, Seq: last.Seq}, 0)
 	must(t, err)
 	s.wantText(t, "account", ids[0], "new a;b", "description", "tags")
 	again, err = s.client.UndoMassUpdate(t.Context(), res.ID, false)
@@ -142,11 +144,11 @@ func TestMassUpdate(t *testing.T) {
 func TestMassUpdate_DeleteAndRestore(t *testing.T) {
 	s := newSite(t, nil)
 	for i := range 130 {
-		s.mustCreate(t, "account", Fields{"name": fmt.Sprintf("Account %03d", i)})
+		s.mustCreate(t, "account", api.Fields{"name": fmt.Sprintf("Account %03d", i)})
 	}
 	count := func() int {
 		t.Helper()
-		page, _, err := s.client.Page(t.Context(), "account", Query{Limit: 1})
+		page, _, err := s.client.Page(t.Context(), "account", client.Query{Limit: 1})
 		must(t, err)
 		return *page.Count
 	}
@@ -154,7 +156,7 @@ func TestMassUpdate_DeleteAndRestore(t *testing.T) {
 		verb string
 		left int
 	}{{"delete", 0}, {"restore", 130}} {
-		res, err := s.client.MassUpdate(t.Context(), MassUpdate{Entity: "account", Filter: `name.startsWith("Account")`, Verb: step.verb, Name: step.verb}, nil)
+		res, err := s.client.MassUpdate(t.Context(), client.MassUpdate{Entity: "account", Filter: `name.startsWith("Account")`, Verb: step.verb, Name: step.verb}, nil)
 		must(t, err)
 		if res.Changed != 130 || len(res.Refused) != 0 || count() != step.left {
 			t.Errorf("%s: %+v, and there are %d", step.verb, res, count())
@@ -165,13 +167,13 @@ func TestMassUpdate_DeleteAndRestore(t *testing.T) {
 // TestUndo_AMerge parts what was merged.
 func TestUndo_AMerge(t *testing.T) {
 	s := newSite(t, nil)
-	kept := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	gone := s.mustCreate(t, "account", Fields{"name": "ACME", "phone": "112"}).Item.ID
-	person := s.mustCreate(t, "contact", Fields{"last_name": "Reis", "account": gone}).Item.ID
+	kept := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	gone := s.mustCreate(t, "account", api.Fields{"name": "ACME", "phone": "112"}).Item.ID
+	person := s.mustCreate(t, "contact", api.Fields{"last_name": "Reis", "account": gone}).Item.ID
 	_, err := s.client.Merge(t.Context(), "account", gone, kept, []string{"name"}, 0)
 	must(t, err)
 	s.wantText(t, "account", kept, "ACME 112", "name", "phone")
-	_, err = s.client.Undo(t.Context(), UndoText{}, 0)
+	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 	must(t, err)
 	s.wantText(t, "account", kept, "Acme ", "name", "phone")
 	s.wantText(t, "account", gone, "ACME 112", "name", "phone")
@@ -182,11 +184,11 @@ func TestUndo_AMerge(t *testing.T) {
 // what it was, and nobody is deleted.
 func TestUndo_Merge(t *testing.T) {
 	s := newSite(t, nil)
-	gone := s.mustCreate(t, "contact", Fields{"last_name": "Gone", "points": 5, "tags": []string{"a"}}).Item.ID
-	kept := s.mustCreate(t, "contact", Fields{"last_name": "Kept", "points": 3, "tags": []string{"b"}}).Item.ID
+	gone := s.mustCreate(t, "contact", api.Fields{"last_name": "Gone", "points": 5, "tags": []string{"a"}}).Item.ID
+	kept := s.mustCreate(t, "contact", api.Fields{"last_name": "Kept", "points": 3, "tags": []string{"b"}}).Item.ID
 	_, err := s.client.Merge(t.Context(), "contact", gone, kept, []string{"last_name"}, 0)
 	must(t, err)
-	bin, err := s.client.Bin(t.Context(), BinQuery{})
+	bin, err := s.client.Bin(t.Context(), client.BinQuery{})
 	must(t, err)
 	if len(bin.Items) != 1 || bin.Items[0].Title != "Gone" || bin.Items[0].MergedInto != kept {
 		t.Errorf("the bin shows the one that was merged as %+v", bin.Items)
@@ -195,16 +197,16 @@ func TestUndo_Merge(t *testing.T) {
 		s.wantText(t, "contact", kept, "8 a;b", "points", "tags")
 		past, err := s.client.History(t.Context(), "contact", kept)
 		must(t, err)
-		if !slices.ContainsFunc(past.Items, func(s Step) bool { return s.Kind == "merged" && string(s.To) == `"Gone"` }) {
+		if !slices.ContainsFunc(past.Items, func(s api.Step) bool { return s.Kind == "merged" && string(s.To) == `"Gone"` }) {
 			t.Errorf("the history does not tell of the merge: %+v", past.Items)
 		}
-		_, err = s.client.Undo(t.Context(), UndoText{}, 0)
+		_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 		must(t, err)
 		s.wantText(t, "contact", kept, "Kept 3 b", "last_name", "points", "tags")
 		s.wantText(t, "contact", gone, "Gone 5 a", "last_name", "points", "tags")
-		_, err = s.client.Undo(t.Context(), UndoText{}, 0)
+		_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 		must(t, err)
-		if it, _, err := s.client.Get(t.Context(), "contact", gone, Asked{}); err != nil || it.ID != kept {
+		if it, _, err := s.client.Get(t.Context(), "contact", gone, client.Asked{}); err != nil || it.ID != kept {
 			t.Fatalf("the undo of an undone merge: %+v, %v", it, err)
 		}
 	}
@@ -214,10 +216,10 @@ func TestUndo_Merge(t *testing.T) {
 // not their last edit.
 func TestUndo_AfterAMerge(t *testing.T) {
 	s := newSite(t, nil)
-	gone := s.mustCreate(t, "account", Fields{"name": "Gone", "phone": "112"}).Item.ID
-	kept := s.mustCreate(t, "account", Fields{"name": "Kept"}).Item.ID
-	other := s.mustCreate(t, "account", Fields{"name": "Other"}).Item.ID
-	last, err := s.client.Patch(t.Context(), "account", other, "", Fields{"name": "Others"}, 0)
+	gone := s.mustCreate(t, "account", api.Fields{"name": "Gone", "phone": "112"}).Item.ID
+	kept := s.mustCreate(t, "account", api.Fields{"name": "Kept"}).Item.ID
+	other := s.mustCreate(t, "account", api.Fields{"name": "Other"}).Item.ID
+	last, err := s.client.Patch(t.Context(), "account", other, "", api.Fields{"name": "Others"}, 0)
 	must(t, err)
 	id, err := crm.ParseRecordID(gone)
 	must(t, err)
@@ -227,7 +229,7 @@ func TestUndo_AfterAMerge(t *testing.T) {
 	must(t, err)
 	s.far(now, crm.MergeOp(16, id, into, now))
 
-	for _, which := range []UndoText{{DryRun: true}, {Node: last.Node, Seq: last.Seq, DryRun: true}} {
+	for _, which := range []api.UndoText{{DryRun: true}, {Node: last.Node, Seq: last.Seq, DryRun: true}} {
 		done, err := s.client.Undo(t.Context(), which, 0)
 		must(t, err)
 		if done.Seq != last.Seq || len(done.Back) != 1 || done.Back[0].Record != other {
@@ -237,9 +239,9 @@ func TestUndo_AfterAMerge(t *testing.T) {
 	s.hold()
 	_, err = s.client.Merge(t.Context(), "account", other, kept, nil, 0)
 	must(t, err)
-	last, err = s.client.Patch(t.Context(), "account", kept, "", Fields{"name": "Keeper"}, 0)
+	last, err = s.client.Patch(t.Context(), "account", kept, "", api.Fields{"name": "Keeper"}, 0)
 	must(t, err)
-	if done, err := s.client.Undo(t.Context(), UndoText{DryRun: true}, 0); err != nil || done.Seq != last.Seq {
+	if done, err := s.client.Undo(t.Context(), api.UndoText{DryRun: true}, 0); err != nil || done.Seq != last.Seq {
 		t.Errorf("behind a merge that waits %+v, %v would be taken back, want edit %d", done, err, last.Seq)
 	}
 }
@@ -247,14 +249,14 @@ func TestUndo_AfterAMerge(t *testing.T) {
 // TestUndo_OfAConversion: a converted lead cannot be new again, so its customer stays too.
 func TestUndo_OfAConversion(t *testing.T) {
 	s := newSite(t, nil)
-	lead := s.mustCreate(t, "lead", Fields{"last_name": "Sousa", "company": "Sousa Lda"}).Item.ID
-	made, err := s.client.Convert(t.Context(), lead, ConversionText{}, 0)
+	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Sousa", "company": "Sousa Lda"}).Item.ID
+	made, err := s.client.Convert(t.Context(), lead, api.ConversionText{}, 0)
 	must(t, err)
-	_, err = s.client.Undo(t.Context(), UndoText{Node: made.Node, Seq: made.Seq}, 0)
+	_, err = s.client.Undo(t.Context(), api.UndoText{Node: made.Node, Seq: made.Seq}, 0)
 	if crm.CodeOf(err) != crm.CodeConflict || !strings.Contains(err.Error(), `from "converted" to "new"`) {
 		t.Errorf("the undo of a conversion: %v", err)
 	}
-	it, _, err := s.client.Get(t.Context(), "lead", lead, Asked{})
+	it, _, err := s.client.Get(t.Context(), "lead", lead, client.Asked{})
 	must(t, err)
 	s.wantText(t, "account", it.Text("converted_account"), "Sousa Lda", "name")
 }
@@ -263,9 +265,9 @@ func TestUndo_OfAConversion(t *testing.T) {
 // taken back, but may name it, also behind what masters write by themselves.
 func TestUndo_BesideTheCluster(t *testing.T) {
 	s := newSite(t, nil)
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme"})
-	s.mustCreate(t, "rule", Fields{"name": "seven", "entity": "account", "kind": "validation", "expression": `name != "Seven"`, "message": "No"})
-	if _, err := s.client.Undo(t.Context(), UndoText{}, 0); crm.CodeOf(err) != crm.CodeNotFound || !strings.Contains(err.Error(), "rules") {
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	s.mustCreate(t, "rule", api.Fields{"name": "seven", "entity": "account", "kind": "validation", "expression": `name != "Seven"`, "message": "No"})
+	if _, err := s.client.Undo(t.Context(), api.UndoText{}, 0); crm.CodeOf(err) != crm.CodeNotFound || !strings.Contains(err.Error(), "rules") {
 		t.Errorf("the undo of a rule: %v", err)
 	}
 	must(t, s.base.Update(func(tx *store.Tx) error {
@@ -275,7 +277,7 @@ func TestUndo_BesideTheCluster(t *testing.T) {
 		must(t, tx.Put(own))
 		return tx.SetRev(rev + 1)
 	}))
-	done, err := s.client.Undo(t.Context(), UndoText{Node: acme.Node, Seq: acme.Seq, DryRun: true}, 0)
+	done, err := s.client.Undo(t.Context(), api.UndoText{Node: acme.Node, Seq: acme.Seq, DryRun: true}, 0)
 	if err != nil || len(done.Back) != 1 {
 		t.Errorf("the edit before it: %+v, %v", done, err)
 	}

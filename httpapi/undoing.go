@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -12,12 +13,12 @@ import (
 // An undoing is an undo while it is worked out. What belongs to one record is one group.
 type undoing struct {
 	edit   crm.Stamp
-	done   Undone
+	done   api.Undone
 	groups [][]crm.Op
 }
 
-// plan works out what takes the edit back as things are here now.
-func (t UndoText) plan(rd *store.Reader, actor string) (*undoing, error) {
+// planUndo works out what takes the edit back as things are here now.
+func planUndo(t api.UndoText, rd *store.Reader, actor string) (*undoing, error) {
 	u := &undoing{edit: crm.Stamp{Node: t.Node, Seq: t.Seq}}
 	var records []*crm.Record
 	var mark []crm.Op
@@ -50,7 +51,7 @@ func (t UndoText) plan(rd *store.Reader, actor string) (*undoing, error) {
 		u.groups = append(u.groups, mark)
 	}
 	u.done.Node, u.done.Seq, u.done.By, u.done.At = u.edit.Node, u.edit.Seq, u.edit.Actor, u.edit.HLC.Time()
-	u.done.Back, u.done.Left, u.done.Edits = append([]PutBack{}, u.done.Back...), append([]LeftAlone{}, u.done.Left...), []Written{}
+	u.done.Back, u.done.Left, u.done.Edits = append([]api.PutBack{}, u.done.Back...), append([]api.LeftAlone{}, u.done.Left...), []api.Written{}
 	return u, nil
 }
 
@@ -141,7 +142,7 @@ func (u *undoing) addAll(rd *store.Reader, records []*crm.Record) error {
 // edit has put it: a lead would stay converted, into nothing.
 func (u *undoing) whole() error {
 	deletes := slices.ContainsFunc(u.groups, func(ops []crm.Op) bool { return ops[len(ops)-1].Kind == crm.OpDelete })
-	i := slices.IndexFunc(u.done.Left, func(l LeftAlone) bool { return l.At == nil })
+	i := slices.IndexFunc(u.done.Left, func(l api.LeftAlone) bool { return l.At == nil })
 	if i < 0 || !deletes {
 		return nil
 	}
@@ -165,7 +166,7 @@ func (u *undoing) add(rd *store.Reader, rec, merge *crm.Record) error {
 	ops, left := rec.Undo(e, past, merge, u.edit.Node, u.edit.Seq)
 	title := titleOf(e, rec, merge)
 	for _, l := range left {
-		alone := LeftAlone{Entity: e.Name, Record: rec.ID.String(), Title: title, By: l.By.Actor, Message: l.Why}
+		alone := api.LeftAlone{Entity: e.Name, Record: rec.ID.String(), Title: title, By: l.By.Actor, Message: l.Why}
 		if f := e.FieldByID(l.Field); f != nil {
 			alone.Field = f.Name
 		}
@@ -182,17 +183,17 @@ func (u *undoing) add(rd *store.Reader, rec, merge *crm.Record) error {
 		ops[i].Seen = rd.Token(rec)
 	}
 	u.groups = append(u.groups, ops)
-	u.done.Back = append(u.done.Back, PutBack{Entity: e.Name, Record: rec.ID.String(), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
+	u.done.Back = append(u.done.Back, api.PutBack{Entity: e.Name, Record: rec.ID.String(), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
 	return nil
 }
 
 // refuse moves a record from what was put back to what was left alone.
 func (u *undoing) refuse(id string, err error) {
-	i := slices.IndexFunc(u.done.Back, func(b PutBack) bool { return b.Record == id })
+	i := slices.IndexFunc(u.done.Back, func(b api.PutBack) bool { return b.Record == id })
 	if i < 0 {
 		return
 	}
 	b := u.done.Back[i]
 	u.done.Back = slices.Delete(u.done.Back, i, i+1)
-	u.done.Left = append(u.done.Left, LeftAlone{Entity: b.Entity, Record: b.Record, Title: b.Title, Message: app.ErrorOf(err).Message})
+	u.done.Left = append(u.done.Left, api.LeftAlone{Entity: b.Entity, Record: b.Record, Title: b.Title, Message: app.ErrorOf(err).Message})
 }

@@ -1,21 +1,15 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
-
-// A UserToken is what one person shows this node with each request; Token is a secret.
-type UserToken struct {
-	Token string `json:"token"`
-	Actor string `json:"actor"` // e-mail address of a user, or what a customer is called in the stamps of his edits
-}
 
 // A namer returns the actor that the person of a record is.
 type namer func(rd *store.Reader, id crm.RecordID) (actor string, err error)
@@ -77,7 +71,7 @@ func (s *Server) giveToken(name namer) handler {
 		if err := s.cfg.Tokens.Add(who, who, token, at); err != nil {
 			return err
 		}
-		return writeJSON(w, http.StatusCreated, UserToken{token, who})
+		return writeJSON(w, http.StatusCreated, api.UserToken{Token: token, Actor: who})
 	}
 }
 
@@ -96,17 +90,4 @@ func (s *Server) endToken(name namer) handler {
 		}
 		return err
 	}
-}
-
-// GiveToken makes a new token by which the node knows the person of a user or contact.
-func (c *Client) GiveToken(ctx context.Context, entity, id string) (UserToken, error) {
-	var out UserToken
-	_, err := c.do(ctx, request{method: "POST", path: path(entity, id, "token")}, &out)
-	return out, err
-}
-
-// EndToken has the node know the person of a user or contact no more.
-func (c *Client) EndToken(ctx context.Context, entity, id string) error {
-	_, err := c.do(ctx, request{method: "DELETE", path: path(entity, id, "token")}, nil)
-	return err
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"maps"
 	"net/http"
 	"net/url"
@@ -82,7 +81,7 @@ func (s *Server) listViews(w http.ResponseWriter, r *http.Request, caller Caller
 		if err != nil {
 			return 0, err
 		}
-		return len(views), p.marshal(Items[api.View]{Items: append([]api.View{}, views...)})
+		return len(views), p.marshal(api.Items[api.View]{Items: append([]api.View{}, views...)})
 	})
 }
 
@@ -148,17 +147,4 @@ func fillView(v api.View, e *crm.Entity, op crm.Op) crm.Op {
 		}
 	}
 	return op
-}
-
-// Views returns the saved views that the user sees, of one entity or all.
-func (c *Client) Views(ctx context.Context, entity string) ([]api.View, error) {
-	q := url.Values{}
-	set(q, "entity", entity)
-	return items[api.View](ctx, c, request{method: "GET", path: path("views"), query: q})
-}
-
-// SaveView keeps a view under its name.
-func (c *Client) SaveView(ctx context.Context, v api.View, w Wait) (Edited, error) {
-	body := map[string]any{"name": v.Name, "entity": v.Entity, "filter": v.Filter, "fields": v.Fields, "sort": v.Sort, "group": v.Group, "shared": v.Shared}
-	return c.edit(ctx, request{method: "POST", path: path("views"), query: w.query(), body: body})
 }

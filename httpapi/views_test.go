@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -15,7 +16,7 @@ import (
 func TestViews(t *testing.T) {
 	s := newSite(t, nil)
 	for _, row := range [][3]string{{"Acme", "Mining", "100"}, {"Bolt", "Banking", "30"}, {"Coal", "Mining", "900"}, {"Dust", "Banking", "70"}} {
-		s.mustCreate(t, "account", Fields{"name": row[0], "industry": row[1], "number_of_employees": json.Number(row[2]), "description": "x"})
+		s.mustCreate(t, "account", api.Fields{"name": row[0], "industry": row[1], "number_of_employees": json.Number(row[2]), "description": "x"})
 	}
 	for body, item := range map[string]string{
 		`{"name":"a","entity":"acount"}`:                          "acount",
@@ -26,7 +27,7 @@ func TestViews(t *testing.T) {
 		`{"entity":"account"}`:                                    "name",
 		`{"name":"a","entity":"account","columns":"name"}`:        "columns",
 	} {
-		_, err := s.client.edit(t.Context(), request{method: "POST", path: path("views"), body: json.RawMessage(body)})
+		err := s.client.Do(t.Context(), "POST", "/api/v1/views", json.RawMessage(body), nil)
 		if e := app.ErrorOf(err); e.Item != item {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
@@ -34,7 +35,7 @@ func TestViews(t *testing.T) {
 	view := api.View{Name: "Large", Entity: "account", Filter: "number_of_employees > 50", Fields: "name,industry", Sort: "-number_of_employees", Group: "industry"}
 	_, err := s.client.SaveView(t.Context(), view, 0)
 	must(t, err)
-	names := func(q Query) string {
+	names := func(q client.Query) string {
 		t.Helper()
 		page, _, err := s.client.Page(t.Context(), "account", q)
 		must(t, err)
@@ -47,13 +48,13 @@ func TestViews(t *testing.T) {
 		}
 		return fmt.Sprint(out)
 	}
-	if got := names(Query{View: "large"}); got != "[Dust Coal Acme]" {
+	if got := names(client.Query{View: "large"}); got != "[Dust Coal Acme]" {
 		t.Errorf("the view lists %s", got)
 	}
-	if got := names(Query{View: "large", Filter: `industry == "Mining"`, Sort: "name"}); got != "[Acme Coal]" {
+	if got := names(client.Query{View: "large", Filter: `industry == "Mining"`, Sort: "name"}); got != "[Acme Coal]" {
 		t.Errorf("narrowed, the view lists %s", got)
 	}
-	if _, _, err := s.client.Page(t.Context(), "account", Query{View: "larg"}); crm.CodeOf(err) != crm.CodeNotFound {
+	if _, _, err := s.client.Page(t.Context(), "account", client.Query{View: "larg"}); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("a view that there is not: %v", err)
 	}
 
@@ -65,7 +66,7 @@ func TestViews(t *testing.T) {
 	if len(views) != 1 || views[0].Sort != "name" || views[0].By != "ana" {
 		t.Errorf("after it was saved again there are %+v", views)
 	}
-	if _, err := s.client.Patch(t.Context(), "saved_view", views[0].ID, "", Fields{"filter": "number_of_employees > many"}, 0); crm.CodeOf(err) != crm.CodeUnknownField {
+	if _, err := s.client.Patch(t.Context(), "saved_view", views[0].ID, "", api.Fields{"filter": "number_of_employees > many"}, 0); crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("a view that is broken by hand: %v", err)
 	}
 
@@ -88,8 +89,8 @@ func (s *site) viewOfAnother(t *testing.T, name string, shared bool) {
 
 func TestFavouritesAndTags(t *testing.T) {
 	s := newSite(t, nil)
-	acme := s.mustCreate(t, "account", Fields{"name": "Acme", "tags": []string{"vip", "old"}}).Item.ID
-	s.mustCreate(t, "account", Fields{"name": "Bolt", "tags": []string{"vip"}})
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "tags": []string{"vip", "old"}}).Item.ID
+	s.mustCreate(t, "account", api.Fields{"name": "Bolt", "tags": []string{"vip"}})
 	for range 2 {
 		_, err := s.client.AddFavourite(t.Context(), "account", acme, 0)
 		must(t, err)
@@ -116,7 +117,7 @@ func TestFavouritesAndTags(t *testing.T) {
 	if len(titles()) != 1 {
 		t.Error("a favourite does not come back")
 	}
-	double := s.mustCreate(t, "account", Fields{"name": "Acme Lda"}).Item.ID
+	double := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda"}).Item.ID
 	_, err = s.client.AddFavourite(t.Context(), "account", double, 0)
 	must(t, err)
 	_, err = s.client.Merge(t.Context(), "account", acme, double, nil, 0)
@@ -132,7 +133,7 @@ func TestFavouritesAndTags(t *testing.T) {
 
 	tags, err := s.client.Tags(t.Context(), "account", "")
 	must(t, err)
-	if !slices.Equal(tags, []TagCount{{"vip", 2}, {"old", 1}}) {
+	if !slices.Equal(tags, []api.TagCount{{Tag: "vip", Count: 2}, {Tag: "old", Count: 1}}) {
 		t.Errorf("tags: %v", tags)
 	}
 	if _, err := s.client.Tags(t.Context(), "account", "name"); crm.CodeOf(err) != crm.CodeInvalid {
@@ -142,9 +143,9 @@ func TestFavouritesAndTags(t *testing.T) {
 
 func TestHistory(t *testing.T) {
 	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", Fields{"name": "Acme", "phone": "112"})
+	made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112"})
 	id := made.Item.ID
-	_, err := s.client.Patch(t.Context(), "account", id, "", Fields{"phone": "113"}, 0)
+	_, err := s.client.Patch(t.Context(), "account", id, "", api.Fields{"phone": "113"}, 0)
 	must(t, err)
 	rec, err := crm.ParseRecordID(id)
 	must(t, err)

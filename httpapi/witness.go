@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/insider"
 )
@@ -18,9 +19,6 @@ import (
 // The witness stands where every answer passes: it reads the ids off the first bytes
 // that are to leave, and lets them go when it has an entry of them. So no handler has
 // to tell it anything, and none can forget to.
-
-// headerReason says why somebody looks or acts.
-const headerReason = "Tradepost-Reason"
 
 // unseen are routes that show nothing of anybody. They leave an entry only where
 // they are denied.
@@ -97,7 +95,7 @@ func (s *Server) look(d duty, r *http.Request, id string, at time.Time) look {
 	if l.log == nil {
 		return l
 	}
-	l.entry = audit.Entry{Time: at, Action: d.action, Way: d.way, Request: id, Reason: app.Truncate(r.Header.Get(headerReason)), Entity: app.Truncate(r.PathValue("entity"))}
+	l.entry = audit.Entry{Time: at, Action: d.action, Way: d.way, Request: id, Reason: app.Truncate(r.Header.Get(api.HeaderReason)), Entity: app.Truncate(r.PathValue("entity"))}
 	if l.entry.Entity == "" && strings.Contains(r.URL.RawQuery, "entity=") {
 		l.entry.Entity = app.Truncate(r.URL.Query().Get("entity"))
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -59,7 +60,7 @@ func (s *site) ask(t *testing.T, method, path, id, token string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader("{}"))
 	must(t, err)
-	req.Header.Set(headerRequestID, id)
+	req.Header.Set(api.HeaderRequestID, id)
 	req.Header.Set("Content-Type", "application/json")
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
@@ -83,9 +84,9 @@ var shownID = regexp.MustCompile(`"id": ?"([0-9a-f]{8}-[0-9a-f-]{27})"`)
 // the witness does not have.
 func TestWitness_EveryRoute(t *testing.T) {
 	s, read := witnessed(t)
-	account := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	s.mustCreate(t, "contact", Fields{"last_name": "Ortega", "account": account})
-	lead := s.mustCreate(t, "lead", Fields{"last_name": "Ortega", "company": "Acme"}).Item.ID
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	s.mustCreate(t, "contact", api.Fields{"last_name": "Ortega", "account": account})
+	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Ortega", "company": "Acme"}).Item.ID
 	bodies := map[string]string{}
 	queries := map[string]string{"/api/v1/reports": "?entity=account&measure=count", "/api/v1/search": "?q=acme", "/api/v1/export": "?entity=account&format=jsonl", "/api/v1/{entity}": "?expand=*"}
 	for i, rt := range s.server.routes() {
@@ -148,8 +149,8 @@ func TestWitness_EveryRoute(t *testing.T) {
 // refused, that too.
 func TestWitness_EditsComeFirst(t *testing.T) {
 	s, read := witnessed(t)
-	account := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
-	if _, err := s.client.Create(t.Context(), "account", Fields{"id": account, "name": "Acme"}, 0); crm.CodeOf(err) != crm.CodeExists {
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	if _, err := s.client.Create(t.Context(), "account", api.Fields{"id": account, "name": "Acme"}, 0); crm.CodeOf(err) != crm.CodeExists {
 		t.Errorf("got %v", err)
 	}
 	var got []string
@@ -165,7 +166,7 @@ func TestWitness_EditsComeFirst(t *testing.T) {
 // TestWitness_Gone: without a witness nothing is shown and nothing is done.
 func TestWitness_Gone(t *testing.T) {
 	s, read := witnessed(t)
-	account := s.mustCreate(t, "account", Fields{"name": "Acme"}).Item.ID
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	commits := func() crm.Freshness {
 		f, err := s.desk.Read(t.Context(), crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
 		must(t, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/trade"
 	"github.com/tradepost-crm/tradepost/store"
@@ -368,7 +369,7 @@ func saved(receipt crm.Receipt) string {
 
 // appendWritten writes a Written.
 func appendWritten(p *page, rd *store.Reader, ed edit, receipt crm.Receipt) error {
-	out := Written{Saved: saved(receipt), Node: receipt.Node, Seq: receipt.Seq, Outcome: outcomeText(receipt.Outcome)}
+	out := api.Written{Saved: saved(receipt), Node: receipt.Node, Seq: receipt.Seq, Outcome: outcomeText(receipt.Outcome)}
 	for _, p := range ed.pasted {
 		out.Warnings = append(out.Warnings, p.Warning)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 )
@@ -50,7 +51,7 @@ func (j *Jobs) confirm(ctx context.Context, w *work, run datafile.Run, edits *ed
 	if w.Retried == 0 {
 		w.Counts.Pending = run.Retry.Rows()
 	}
-	behind := slices.ContainsFunc(j.list, func(o *work) bool { return o.ID < w.ID && o.State == Pending })
+	behind := slices.ContainsFunc(j.list, func(o *work) bool { return o.ID < w.ID && o.State == api.JobPending })
 	j.mu.Unlock()
 	if run.Retry.Rows() > 0 {
 		if behind { // see watch
@@ -142,7 +143,7 @@ func (j *Jobs) awaitsKeys(w *work) bool {
 // or when ctx ends. Newer jobs wait their turn, because their rows may link to its records.
 func (j *Jobs) watch(ctx context.Context) {
 	j.mu.Lock()
-	i := slices.IndexFunc(j.list, func(w *work) bool { return w.State == Pending })
+	i := slices.IndexFunc(j.list, func(w *work) bool { return w.State == api.JobPending })
 	if i < 0 {
 		j.mu.Unlock()
 		return
@@ -161,8 +162,8 @@ func (j *Jobs) watch(ctx context.Context) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if w.State == Pending {
-		w.State = Waiting
+	if w.State == api.JobPending {
+		w.State = api.JobWaiting
 		j.changed()
 		j.nudge()
 	}

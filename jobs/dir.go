@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 )
@@ -37,7 +38,7 @@ const stateVersion = 1
 // A state is the content of job.json.
 type state struct {
 	Version int `json:"version"`
-	Job
+	api.Job
 	Place place `json:"place"`
 }
 
@@ -101,9 +102,9 @@ func (j *Jobs) load() error {
 func (j *Jobs) shed(w *work) error {
 	var names []string
 	switch {
-	case w.State == Done && !w.DryRun:
+	case w.State == api.JobDone && !w.DryRun:
 		names = []string{fileName, fixesName, pendingName}
-	case w.State == Undone:
+	case w.State == api.JobUndone:
 		names = []string{fileName, fixesName, pendingName, editsName}
 	}
 	for _, name := range names {
@@ -131,22 +132,22 @@ func (j *Jobs) read(id int) (*work, error) {
 
 // Upload takes a file. It is refused if it holds no table, cards or calendar, is too large, or would
 // fill the disk on which the node keeps its records.
-func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (Job, error) {
+func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api.Job, error) {
 	name = name[strings.LastIndexAny(name, `/\`)+1:]
 	if name == "" || len(name) > 255 {
-		return Job{}, &crm.Error{Code: crm.CodeInvalid, Op: "upload", Item: "name", Message: "want the name of the file, such as customers.csv"}
+		return api.Job{}, &crm.Error{Code: crm.CodeInvalid, Op: "upload", Item: "name", Message: "want the name of the file, such as customers.csv"}
 	}
 	body := bufio.NewReaderSize(r, datafile.HeadBytes)
 	head, _ := body.Peek(datafile.HeadBytes) // an error comes again when the file is taken
 	if err := datafile.Judge(name, head); err != nil {
-		return Job{}, err
+		return api.Job{}, err
 	}
 	j.mu.Lock()
 	id := j.next
 	j.next++
 	j.mu.Unlock()
 	now := j.cfg.Now().UTC()
-	w := &work{Job: Job{ID: id, State: Uploaded, Actor: actor, Created: now, Changed: now, File: File{Name: name}}}
+	w := &work{Job: api.Job{ID: id, State: api.JobUploaded, Actor: actor, Created: now, Changed: now, File: api.JobFile{Name: name}}}
 	err := os.MkdirAll(j.path(id, ""), 0o700)
 	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // in which a name is new
 		if err == nil {
@@ -160,13 +161,13 @@ func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (Job
 		err = j.save(w)
 	}
 	if err != nil {
-		return Job{}, errors.Join(ofDisk("upload", err), os.RemoveAll(j.path(id, "")))
+		return api.Job{}, errors.Join(ofDisk("upload", err), os.RemoveAll(j.path(id, "")))
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.list = append(j.list, w)
 	sortByID(j.list)
-	return w.clone(), nil
+	return cloneJob(&w.Job), nil
 }
 
 func syncDir(dir string) error {
@@ -181,7 +182,7 @@ func syncDir(dir string) error {
 const spaceStep = 64 << 20
 
 // take writes the file of a job.
-func (j *Jobs) take(ctx context.Context, job *Job, r io.Reader) (err error) {
+func (j *Jobs) take(ctx context.Context, job *api.Job, r io.Reader) (err error) {
 	f, err := j.open(j.path(job.ID, fileName), os.O_CREATE|os.O_EXCL|os.O_RDWR)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/datafile"
@@ -93,10 +94,10 @@ func TestExport_ComesBackAsItWas(t *testing.T) {
 			j, _ := to.service(t.TempDir())
 			job, err := j.Upload(t.Context(), c.file, "ana", bytes.NewReader(file))
 			must(t, err)
-			job, err = j.Start(t.Context(), job.ID, "ana", datafile.Spec{Entity: c.entity}, false)
+			job, err = j.Start(t.Context(), job.ID, "ana", api.ImportSpec{Entity: c.entity}, false)
 			must(t, err)
 			job = ended(t, j, job.ID)
-			if job.State != Done || job.Counts.Failed > 0 || job.Counts.Created < len(texts)*9/10 {
+			if job.State != api.JobDone || job.Counts.Failed > 0 || job.Counts.Created < len(texts)*9/10 {
 				t.Errorf("%s %+v %+v %+v", job.State, job.Counts, job.Error, job.First)
 			}
 			before, after := string(file), string(to.export(c.entity, c.order))

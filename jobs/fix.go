@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 )
@@ -21,13 +22,13 @@ import (
 const previewed = 1000
 
 // Preview says what the first n rows of a job's file would come to. Of the file only the beginning is read.
-func (j *Jobs) Preview(ctx context.Context, id int, spec datafile.Spec, n int) (datafile.Finding, []datafile.Row, error) {
+func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []datafile.Row, error) {
 	plan, who, err := j.survey(ctx, id, spec, previewed)
 	if err != nil {
-		return datafile.Finding{}, nil, err
+		return api.FileProfile{}, nil, err
 	}
 	rows, err := plan.Preview(ctx, who, who.actor, n)
-	return plan.Finding, rows, err
+	return plan.FileProfile, rows, err
 }
 
 // A Wrong is a row that failed, or would, or that came in without a value.
@@ -101,26 +102,26 @@ type Cell struct {
 const maxFixes = 20_000 // cells that are corrected one by one
 
 // Fix has cells stand instead of those of the file of a job that has edited nothing yet.
-func (j *Jobs) Fix(id int, cells []Cell) (Job, error) {
+func (j *Jobs) Fix(id int, cells []Cell) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w, err := j.find(id)
 	if err != nil {
-		return Job{}, err
+		return api.Job{}, err
 	}
-	if w.State != Uploaded && !w.DryRun || w.State.Active() {
-		return Job{}, misfit(w, "cells are corrected before the import; this job is %s. Import the file of its failed rows", w.State)
+	if w.State != api.JobUploaded && !w.DryRun || w.State.Active() {
+		return api.Job{}, misfit(w, "cells are corrected before the import; this job is %s. Import the file of its failed rows", w.State)
 	}
 	fixes, err := j.fixes(id)
 	if err != nil {
-		return Job{}, err
+		return api.Job{}, err
 	}
 	n := len(cells)
 	for _, row := range fixes {
 		n += len(row)
 	}
 	if n > maxFixes {
-		return Job{}, misfit(w, "at most %d cells are corrected one by one; correct the file, and upload it again", maxFixes)
+		return api.Job{}, misfit(w, "at most %d cells are corrected one by one; correct the file, and upload it again", maxFixes)
 	}
 	for _, c := range cells {
 		if fixes[c.Line] == nil {
@@ -129,7 +130,7 @@ func (j *Jobs) Fix(id int, cells []Cell) (Job, error) {
 		fixes[c.Line][c.Column] = c.Cell
 	}
 	w.plan = nil
-	return w.clone(), ofDisk("correct cells", j.keepFixes(id, fixes))
+	return cloneJob(&w.Job), ofDisk("correct cells", j.keepFixes(id, fixes))
 }
 
 // fixes reads the cells that were corrected.

@@ -8,13 +8,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/datafile"
 )
 
 const untidy = "external_id,name,employees,email,town\nA,Acme,7,a@acme.example,Oslo\nB,Bolt,many,bolt,Bergen\nC,,3,,\n"
 
-var tidy = datafile.Spec{Entity: "account", IgnoreUnmapped: true}
+var tidy = api.ImportSpec{Entity: "account", IgnoreUnmapped: true}
 
 // Somebody looks at a file, corrects its cells where they stand, and imports it: nothing is
 // edited before, and the corrections outlive the node.
@@ -60,7 +60,7 @@ func TestJobs_FixCells(t *testing.T) {
 	}
 	_, err = j.Start(t.Context(), job.ID, "ana", tidy, false)
 	must(t, err)
-	if job := ended(t, j, job.ID); job.Counts != (datafile.Counts{Created: 3}) {
+	if job := ended(t, j, job.ID); job.Counts != (api.Counts{Created: 3}) {
 		t.Errorf("the import came to %+v", job)
 	}
 	if got := o.accounts(); got["Bolt"] == nil || got["Crane"] == nil {

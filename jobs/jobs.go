@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/store"
@@ -55,7 +56,7 @@ type Jobs struct {
 
 // A work is a job with what only this package knows of it.
 type work struct {
-	Job
+	api.Job
 	place
 	plan   *datafile.Plan          // nil: the file is to be read again
 	cancel context.CancelCauseFunc // nil: it does not run
@@ -125,19 +126,19 @@ func (j *Jobs) find(id int) (*work, error) {
 }
 
 // List returns the jobs, newest first.
-func (j *Jobs) List() []Job {
+func (j *Jobs) List() []api.Job {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	out := make([]Job, 0, len(j.list))
+	out := make([]api.Job, 0, len(j.list))
 	for _, w := range slices.Backward(j.list) {
-		out = append(out, w.clone())
+		out = append(out, cloneJob(&w.Job))
 	}
 	return out
 }
 
 // Get returns a job: at once if patience is 0, else when it no longer goes on by itself,
 // or patience ends.
-func (j *Jobs) Get(ctx context.Context, id int, patience time.Duration) (Job, error) {
+func (j *Jobs) Get(ctx context.Context, id int, patience time.Duration) (api.Job, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
@@ -145,9 +146,9 @@ func (j *Jobs) Get(ctx context.Context, id int, patience time.Duration) (Job, er
 		w, err := j.find(id)
 		if err != nil {
 			j.mu.Unlock()
-			return Job{}, err
+			return api.Job{}, err
 		}
-		job, moved := w.clone(), j.moved
+		job, moved := cloneJob(&w.Job), j.moved
 		j.mu.Unlock()
 		if !job.State.Active() || ctx.Err() != nil {
 			return job, nil
@@ -165,13 +166,13 @@ func misfit(w *work, format string, args ...any) error {
 }
 
 // Survey reads the file of a job as an import by the Spec would.
-func (j *Jobs) Survey(ctx context.Context, id int, spec datafile.Spec) (*datafile.Plan, error) {
+func (j *Jobs) Survey(ctx context.Context, id int, spec api.ImportSpec) (*datafile.Plan, error) {
 	plan, _, err := j.survey(ctx, id, spec, 0)
 	return plan, err
 }
 
 // survey reads at most so many rows of the file, all of them if most is 0. It returns as whom.
-func (j *Jobs) survey(ctx context.Context, id int, spec datafile.Spec, most int) (*datafile.Plan, clerk, error) {
+func (j *Jobs) survey(ctx context.Context, id int, spec api.ImportSpec, most int) (*datafile.Plan, clerk, error) {
 	who := j.clerk("")
 	j.mu.Lock()
 	w, err := j.find(id)
@@ -200,21 +201,21 @@ func (j *Jobs) survey(ctx context.Context, id int, spec datafile.Spec, most int)
 }
 
 // Start has the file of a job imported, or only looks what an import would do.
-func (j *Jobs) Start(ctx context.Context, id int, actor string, spec datafile.Spec, dry bool) (Job, error) {
+func (j *Jobs) Start(ctx context.Context, id int, actor string, spec api.ImportSpec, dry bool) (api.Job, error) {
 	plan, err := j.Survey(ctx, id, spec)
 	if err == nil && !dry {
 		err = j.mayFill(plan)
 	}
 	if err != nil {
-		return Job{}, err
+		return api.Job{}, err
 	}
 	return j.turn(id, func(w *work) error {
-		if w.State != Uploaded && !(w.DryRun && w.State == Done) {
+		if w.State != api.JobUploaded && !(w.DryRun && w.State == api.JobDone) {
 			return misfit(w, "the file was imported already; `tradepost job resume` continues what was stopped")
 		}
-		w.place, w.Counts, w.Reasons, w.First, w.Failed, w.Error = place{}, datafile.Counts{}, nil, nil, false, nil
-		w.Actor, w.Spec, w.DryRun, w.plan, w.Found = actor, spec, dry, plan, &plan.Finding
-		w.State = Waiting
+		w.place, w.Counts, w.Reasons, w.First, w.Failed, w.Error = place{}, api.Counts{}, nil, nil, false, nil
+		w.Actor, w.Spec, w.DryRun, w.plan, w.Found = actor, spec, dry, plan, &plan.FileProfile
+		w.State = api.JobWaiting
 		return nil
 	})
 }
@@ -233,29 +234,29 @@ func (j *Jobs) mayFill(plan *datafile.Plan) error {
 }
 
 // Resume continues a job that was stopped. From here on its edits are the actor's.
-func (j *Jobs) Resume(id int, actor string) (Job, error) {
+func (j *Jobs) Resume(id int, actor string) (api.Job, error) {
 	return j.turn(id, func(w *work) error {
-		if w.State != Stopped {
+		if w.State != api.JobStopped {
 			return misfit(w, "only a job that was stopped can be continued; this one is %s", w.State)
 		}
-		w.State, w.Error, w.Actor = Waiting, nil, actor
+		w.State, w.Error, w.Actor = api.JobWaiting, nil, actor
 		if w.Undo != nil {
-			w.State = Undoing
+			w.State = api.JobUndoing
 		}
 		return nil
 	})
 }
 
 // Undo takes back what a job did.
-func (j *Jobs) Undo(id int, actor string) (Job, error) {
+func (j *Jobs) Undo(id int, actor string) (api.Job, error) {
 	return j.turn(id, func(w *work) error {
-		if w.State != Stopped && w.State != Pending && w.State != Done || w.DryRun {
+		if w.State != api.JobStopped && w.State != api.JobPending && w.State != api.JobDone || w.DryRun {
 			return misfit(w, "only what was done and has ended can be taken back; this job is %s", w.State)
 		}
 		if w.Undo == nil {
-			w.Undo = &datafile.Undone{}
+			w.Undo = &api.ImportUndone{}
 		}
-		w.State, w.Error, w.Actor, w.Counts.Pending = Undoing, nil, actor, 0
+		w.State, w.Error, w.Actor, w.Counts.Pending = api.JobUndoing, nil, actor, 0
 		return nil
 	})
 }
@@ -263,45 +264,45 @@ func (j *Jobs) Undo(id int, actor string) (Job, error) {
 var errCancelled = errors.New("cancelled")
 
 // Cancel stops a job. What it did stays, until somebody has it taken back.
-func (j *Jobs) Cancel(id int) (Job, error) {
+func (j *Jobs) Cancel(id int) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w, err := j.find(id)
 	switch {
 	case err != nil:
-		return Job{}, err
+		return api.Job{}, err
 	case !w.State.Unfinished():
-		return Job{}, misfit(w, "the job does not run; it is %s", w.State)
+		return api.Job{}, misfit(w, "the job does not run; it is %s", w.State)
 	case w.cancel != nil:
 		w.cancel(errCancelled)
-		return w.clone(), nil
+		return cloneJob(&w.Job), nil
 	}
-	w.State, w.Changed = Stopped, j.cfg.Now().UTC()
+	w.State, w.Changed = api.JobStopped, j.cfg.Now().UTC()
 	j.changed()
 	j.nudge() // another pending job may be the oldest now
-	return w.clone(), j.save(w)
+	return cloneJob(&w.Job), j.save(w)
 }
 
 // turn edits a job durably, and has it done.
-func (j *Jobs) turn(id int, edit func(*work) error) (Job, error) {
+func (j *Jobs) turn(id int, edit func(*work) error) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w, err := j.find(id)
 	if err != nil {
-		return Job{}, err
+		return api.Job{}, err
 	}
 	was := *w
 	if err := edit(w); err != nil {
-		return Job{}, err
+		return api.Job{}, err
 	}
 	w.Changed = j.cfg.Now().UTC()
 	if err := j.save(w); err != nil {
 		*w = was
-		return Job{}, err
+		return api.Job{}, err
 	}
 	j.changed()
 	j.nudge()
-	return w.clone(), nil
+	return cloneJob(&w.Job), nil
 }
 
 // nudge has Run look for a job.

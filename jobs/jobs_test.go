@@ -16,13 +16,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // ended waits for the end of a job.
-func ended(tb testing.TB, j *Jobs, id int) Job {
+func ended(tb testing.TB, j *Jobs, id int) api.Job {
 	tb.Helper()
 	job, err := j.Get(tb.Context(), id, time.Minute)
 	must(tb, err)
@@ -33,7 +34,7 @@ func ended(tb testing.TB, j *Jobs, id int) Job {
 }
 
 // begin uploads a file and has it imported.
-func begin(tb testing.TB, j *Jobs, content string, spec datafile.Spec) int {
+func begin(tb testing.TB, j *Jobs, content string, spec api.ImportSpec) int {
 	tb.Helper()
 	job, err := j.Upload(tb.Context(), "file.csv", "ana", strings.NewReader(content))
 	must(tb, err)
@@ -42,7 +43,7 @@ func begin(tb testing.TB, j *Jobs, content string, spec datafile.Spec) int {
 	return job.ID
 }
 
-var accounts = datafile.Spec{Entity: "account"}
+var accounts = api.ImportSpec{Entity: "account"}
 
 // A node that is killed at any edit of an import goes on with it when it is started
 // again: nothing is made twice, and what was done is counted once.
@@ -56,7 +57,7 @@ func TestJobs_GoOnAfterKill(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "K%d,Account %d,%s,Group %d\n", i, i, employees, i%7)
 	}
-	spec := datafile.Spec{Entity: "account", Map: []string{"parent=parent.name"}, CreateLinks: []string{"parent"}}
+	spec := api.ImportSpec{Entity: "account", Map: []string{"parent=parent.name"}, CreateLinks: []string{"parent"}}
 	for kill := 1; kill <= 25; kill += 4 {
 		o := newOffice(t)
 		dir, left := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
@@ -72,14 +73,14 @@ func TestJobs_GoOnAfterKill(t *testing.T) {
 			return nil
 		}
 		id := begin(t, j, b.String(), spec)
-		if job := ended(t, j, id); job.State != Stopped {
+		if job := ended(t, j, id); job.State != api.JobStopped {
 			t.Fatalf("killed at edit %d of %d: %+v", kill, edits, job)
 		}
 		stop()
 		o.before = nil
 		j, _ = o.service(left)
 		got := ended(t, j, id)
-		if want := (datafile.Counts{Created: 2497, Failed: 3, Linked: 7}); got.State != Done || got.Counts != want {
+		if want := (api.Counts{Created: 2497, Failed: 3, Linked: 7}); got.State != api.JobDone || got.Counts != want {
 			t.Errorf("killed at edit %d: %s %+v, want %+v", kill, got.State, got.Counts, want)
 		}
 		if n := len(o.accounts()); n != 2504 {
@@ -99,7 +100,7 @@ func TestJobs_Undo(t *testing.T) {
 	ended(t, j, begin(t, j, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,+47 22 12 34 57\n", accounts))
 	before := o.accounts()
 	id := begin(t, j, "external_id,name,phone\nA,Acme,\nB,Bolt,+47 11 11 11 11\nC,Cog,\nD,Dock,\nE,Ember,\nC,Cog,+47 33 33 33 33\n", accounts)
-	if got := ended(t, j, id); got.Counts != (datafile.Counts{Created: 3, Updated: 3}) {
+	if got := ended(t, j, id); got.Counts != (api.Counts{Created: 3, Updated: 3}) {
 		t.Fatalf("%+v", got)
 	}
 	now := o.accounts()
@@ -108,12 +109,12 @@ func TestJobs_Undo(t *testing.T) {
 		{Kind: crm.OpPatch, Entity: now["Dock"].Entity, Record: now["Dock"].ID, Cells: []crm.Input{{Field: email, Value: crm.EmailValue("dock@example.com")}}},
 		{Kind: crm.OpPatch, Entity: now["Bolt"].Entity, Record: now["Bolt"].ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}},
 	}})
-	linked := begin(t, j, "external_id,last_name,account\n1,Berg,E\n", datafile.Spec{Entity: "contact"})
+	linked := begin(t, j, "external_id,last_name,account\n1,Berg,E\n", api.ImportSpec{Entity: "contact"})
 	ended(t, j, linked)
 	_, err := j.Undo(id, "ana")
 	must(t, err)
 	got := ended(t, j, id)
-	if want := (datafile.Undone{Deleted: 1, Restored: 2, Left: 3}); got.State != Undone || *got.Undo != want {
+	if want := (api.ImportUndone{Deleted: 1, Restored: 2, Left: 3}); got.State != api.JobUndone || *got.Undo != want {
 		t.Errorf("%s %+v, want %+v", got.State, *got.Undo, want)
 	}
 	why := map[string]string{}
@@ -163,7 +164,7 @@ func TestJobs_UndoLeavesWhatItsActorEntered(t *testing.T) {
 	ended(t, j, id)
 	_, err := j.Undo(id, "ana")
 	must(t, err)
-	if got := ended(t, j, id); *got.Undo != (datafile.Undone{Deleted: 1, Left: 2}) {
+	if got := ended(t, j, id); *got.Undo != (api.ImportUndone{Deleted: 1, Left: 2}) {
 		t.Errorf("%+v %+v", *got.Undo, got.Left)
 	}
 	now := o.accounts()
@@ -206,12 +207,12 @@ func TestJobs_CancelAndResume(t *testing.T) {
 	must(t, err)
 	close(goOn)
 	got := ended(t, j, id)
-	if got.State != Stopped || got.Error != nil || got.Counts.Created == 0 || got.Counts.Created == 5000 {
+	if got.State != api.JobStopped || got.Error != nil || got.Counts.Created == 0 || got.Counts.Created == 5000 {
 		t.Fatalf("cancelled: %s %v %+v", got.State, got.Error, got.Counts)
 	}
 	_, err = j.Resume(id, "ana")
 	must(t, err)
-	if got := ended(t, j, id); got.State != Done || got.Counts != (datafile.Counts{Created: 5000}) {
+	if got := ended(t, j, id); got.State != api.JobDone || got.Counts != (api.Counts{Created: 5000}) {
 		t.Errorf("resumed: %s %v %+v", got.State, got.Error, got.Counts)
 	}
 }
@@ -244,7 +245,7 @@ func TestJobs_UndoGoesOn(t *testing.T) {
 		}
 		_, err := j.Undo(id, "ana")
 		must(t, err)
-		if got := ended(t, j, id); got.State != Stopped {
+		if got := ended(t, j, id); got.State != api.JobStopped {
 			t.Fatalf("%+v", got)
 		}
 		o.before = nil
@@ -255,7 +256,7 @@ func TestJobs_UndoGoesOn(t *testing.T) {
 			_, err = j.Resume(id, "ana")
 			must(t, err)
 		}
-		if got := ended(t, j, id); got.State != Undone || *got.Undo != (datafile.Undone{Deleted: 498, Restored: 1, Left: 1}) || len(got.Left) != 1 {
+		if got := ended(t, j, id); got.State != api.JobUndone || *got.Undo != (api.ImportUndone{Deleted: 498, Restored: 1, Left: 1}) || len(got.Left) != 1 {
 			t.Errorf("killed %v: %s %+v %v", killed, got.State, *got.Undo, got.Left)
 		}
 		if n := len(o.accounts()); n != 2 {
@@ -293,7 +294,7 @@ func TestJobs_Purge(t *testing.T) {
 		}
 		_, err := j.Undo(id, "ana")
 		must(t, err)
-		if got := ended(t, j, id); *got.Undo != (datafile.Undone{Deleted: 1, Restored: 1}) {
+		if got := ended(t, j, id); *got.Undo != (api.ImportUndone{Deleted: 1, Restored: 1}) {
 			t.Errorf("%+v", *got.Undo)
 		}
 		again := ended(t, j, begin(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\n", accounts))
@@ -316,7 +317,7 @@ func TestJobs_PurgeMeetsJob(t *testing.T) {
 	}}
 	j.cfg.Node = b
 	id := begin(t, j, "external_id,name\n"+strings.Repeat("A,Acme\nB,Bolt\nA,Ajax\n", 50), accounts)
-	if got := ended(t, j, id); got.State != Done || got.Counts.Rows() != 150 {
+	if got := ended(t, j, id); got.State != api.JobDone || got.Counts.Rows() != 150 {
 		t.Errorf("%s %+v %v", got.State, got.Counts, got.Error)
 	}
 	must(t, <-purged)
@@ -351,7 +352,7 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	must(t, err)
 	d.hears.Store(false)
 	_, err = j.turn(job.ID, func(w *work) error {
-		w.State, w.Spec, w.plan = Waiting, accounts, plan
+		w.State, w.Spec, w.plan = api.JobWaiting, accounts, plan
 		return nil
 	})
 	must(t, err)
@@ -360,7 +361,7 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	must(t, err)
 	d.hears.Store(true)
 	ended(t, j, begin(t, j, "external_id,name\nB,Bolt\n", accounts))
-	if got, err := j.Get(t.Context(), job.ID, 0); err != nil || got.State != Stopped || len(o.accounts()) != 1 {
+	if got, err := j.Get(t.Context(), job.ID, 0); err != nil || got.State != api.JobStopped || len(o.accounts()) != 1 {
 		t.Errorf("%s, %d accounts, %v", got.State, len(o.accounts()), err)
 	}
 }
@@ -493,7 +494,7 @@ func TestJobs_WithoutKeys(t *testing.T) {
 	j, _ := o.service(t.TempDir())
 	job, err := j.Upload(t.Context(), "file.csv", "ana", strings.NewReader("name,vat\nAcme,PT500000000\n"))
 	must(t, err)
-	spec := datafile.Spec{Entity: "account", Map: []string{"vat=tax_id"}}
+	spec := api.ImportSpec{Entity: "account", Map: []string{"vat=tax_id"}}
 	if _, err = j.Start(t.Context(), job.ID, "ana", spec, false); crm.CodeOf(err) != "keys_missing" || !strings.Contains(err.Error(), "tax_id") {
 		t.Errorf("an import without keys: %v", err)
 	}
@@ -505,7 +506,7 @@ func TestJobs_WithoutKeys(t *testing.T) {
 	spec.Map = []string{"vat="}
 	_, err = j.Start(t.Context(), job.ID, "ana", spec, false)
 	must(t, err)
-	if job = ended(t, j, job.ID); job.State != Done || job.Counts.Created != 1 {
+	if job = ended(t, j, job.ID); job.State != api.JobDone || job.Counts.Created != 1 {
 		t.Errorf("without the column: %+v", job)
 	}
 }

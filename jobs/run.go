@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/store"
@@ -90,12 +91,12 @@ func (j *Jobs) do(ctx context.Context, w *work) {
 		j.mu.Unlock()
 		return
 	}
-	act, end := j.doImport, Done
+	act, end := j.doImport, api.JobDone
 	switch w.State {
-	case Undoing:
-		act, end = j.doUndo, Undone
-	case Waiting:
-		w.State = Running
+	case api.JobUndoing:
+		act, end = j.doUndo, api.JobUndone
+	case api.JobWaiting:
+		w.State = api.JobRunning
 	}
 	w.cancel = cancel
 	j.changed()
@@ -120,9 +121,9 @@ func (j *Jobs) do(ctx context.Context, w *work) {
 		}
 		return
 	case errors.Is(err, datafile.ErrOffline) && context.Cause(inner) != errCancelled:
-		w.State = Pending
+		w.State = api.JobPending
 	default:
-		w.State = Stopped
+		w.State = api.JobStopped
 		if context.Cause(inner) != errCancelled {
 			w.Error = errorOf(err)
 		}
@@ -150,7 +151,7 @@ func (j *Jobs) openWindow(ctx context.Context, w *work) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w.Windows = append(w.Windows, window{Node: at.Node, Actor: w.Actor, First: at.Seq + 1, Rev: at.Rev, Undo: w.State == Undoing})
+	w.Windows = append(w.Windows, window{Node: at.Node, Actor: w.Actor, First: at.Seq + 1, Rev: at.Rev, Undo: w.State == api.JobUndoing})
 	return j.save(w)
 }
 
@@ -223,7 +224,7 @@ func (j *Jobs) doImport(ctx context.Context, w *work) error {
 		if edits != nil {
 			w.Edits = edits.size
 		}
-		w.count(fates)
+		countRows(&w.Job, fates)
 		w.Failed = w.Counts.Failed+w.Counts.Partial > 0
 		if time.Since(saved) < saveEvery {
 			return nil
@@ -311,10 +312,10 @@ func (j *Jobs) doUndo(ctx context.Context, w *work) error {
 		return ofDisk("undo", err)
 	}
 	back := slices.DeleteFunc(slices.Clone(w.Windows), func(win window) bool { return !win.Undo })
-	var left []Left
+	var left []api.JobLeft
 	u := datafile.Undo{Node: j.clerk(w.Actor), Actor: w.Actor, Own: w.Windows.have, Back: back.have,
 		Left: func(entity string, id crm.RecordID, title, why string) {
-			left = append(left, Left{entity, id.String(), title, why})
+			left = append(left, api.JobLeft{Entity: entity, ID: id.String(), Title: title, Why: why})
 		}}
 	saved := time.Now()
 	for w.Back < len(blocks) {

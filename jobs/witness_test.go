@@ -7,6 +7,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // What an import edits is on record before it is edited, and nothing is edited that cannot be.
@@ -46,7 +47,7 @@ func TestJobs_AreWitnessed(t *testing.T) {
 	if len(did) != 2 || did[0] != "ana account.import" || did[1] != "ana import.undo" {
 		t.Errorf("on record: %q", did)
 	}
-	if got := ended(t, j, begin(t, j, "external_id,name\nC,Cog\n", accounts)); got.State != Stopped || got.Error.Code != audit.CodeUnavailable {
+	if got := ended(t, j, begin(t, j, "external_id,name\nC,Cog\n", accounts)); got.State != api.JobStopped || got.Error.Code != audit.CodeUnavailable {
 		t.Errorf("without a witness: %s %+v", got.State, got.Error)
 	}
 	if o.accounts()["Cog"] != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/session"
 )
 
@@ -17,11 +18,11 @@ type assessment struct {
 	mu    sync.Mutex // protects the rest
 	term  uint64
 	at    time.Time
-	state autopilot.State
+	state api.AutopilotState
 }
 
 // follow takes the next State, and returns it with how long its servers have been stable.
-func (a *assessment) follow(s autopilot.State, term uint64) autopilot.State {
+func (a *assessment) follow(s api.AutopilotState, term uint64) api.AutopilotState {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if term == a.term {
@@ -33,24 +34,24 @@ func (a *assessment) follow(s autopilot.State, term uint64) autopilot.State {
 
 // Health returns how the masters are now; a follower asks the leader. Errors: no_leader, and unavailable if the
 // leader does not answer.
-func (m *Master) Health(ctx context.Context) (autopilot.State, error) {
+func (m *Master) Health(ctx context.Context) (api.AutopilotState, error) {
 	r, err := m.atLeader(ctx, operation{Op: opHealth})
 	return r.Health, err
 }
 
 // OwnHealth is Health without a question to anybody. The error is of code no_leader at a follower.
-func (m *Master) OwnHealth(ctx context.Context) (autopilot.State, error) {
+func (m *Master) OwnHealth(ctx context.Context) (api.AutopilotState, error) {
 	term := m.ledger.raft.CurrentTerm()
 	if !m.Leading() {
-		return autopilot.State{}, session.NoLeader(opHealth)
+		return api.AutopilotState{}, session.NoLeader(opHealth)
 	}
 	policy, err := m.Policy()
 	if err != nil {
-		return autopilot.State{}, err
+		return api.AutopilotState{}, err
 	}
 	contacts, err := m.contacts(term)
 	if err != nil {
-		return autopilot.State{}, err
+		return api.AutopilotState{}, err
 	}
 	s, err := autopilot.Assess(ctx, m.ledger.raft, policy, contacts)
 	if err != nil {

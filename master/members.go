@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/gossip"
 	"github.com/tradepost-crm/tradepost/session"
@@ -387,7 +387,7 @@ func (m *Master) tendMembers(ctx context.Context) error {
 			return m.expel(ctx, n)
 		}
 	}
-	var health autopilot.State
+	var health api.AutopilotState
 	if len(servers) > 1 || !s.Facts.Votes { // a lone voter has nothing to judge, every second
 		if health, err = m.OwnHealth(ctx); err != nil {
 			return err
@@ -419,7 +419,7 @@ func (m *Master) expel(ctx context.Context, n crm.NodeID) error {
 
 // seat takes the next step towards making a master a voter at its address, or a
 // follower that never votes, and reports whether there was one.
-func (m *Master) seat(ctx context.Context, n session.NodeFacts, now raft.Server, health autopilot.State) (done bool, err error) {
+func (m *Master) seat(ctx context.Context, n session.NodeFacts, now raft.Server, health api.AutopilotState) (done bool, err error) {
 	switch {
 	case now.ID != "" && now.Suffrage != raft.Voter && string(now.Address) != n.Raft:
 		m.log.Info("a master without a vote moved", "node", n.Node, "address", n.Raft)

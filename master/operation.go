@@ -6,7 +6,7 @@ import (
 	"errors"
 	"net"
 
-	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/session"
 )
@@ -24,15 +24,15 @@ const maxOperation = 256 << 10
 
 // An operation is what one master asks of another, so that an admin may turn to any of them.
 type operation struct {
-	Op     string           `json:"op"`
-	Policy autopilot.Policy `json:"policy,omitzero"`
+	Op     string              `json:"op"`
+	Policy api.AutopilotPolicy `json:"policy,omitzero"`
 }
 
 // An operated is the result of an operation.
 type operated struct {
-	Health autopilot.State `json:"health,omitzero"`
-	Holds  bool            `json:"holds,omitempty"`
-	Index  uint64          `json:"index,omitempty"` // raft index of what was logged
+	Health api.AutopilotState `json:"health,omitzero"`
+	Holds  bool               `json:"holds,omitempty"`
+	Index  uint64             `json:"index,omitempty"` // raft index of what was logged
 
 	Code    crm.Code `json:"code,omitempty"`
 	Item    string   `json:"item,omitempty"`

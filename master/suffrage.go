@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/session"
 )
@@ -118,7 +118,7 @@ func (m *Master) unseat(ctx context.Context, n crm.NodeID) error {
 }
 
 // reap marks a dead voter as removed, once another has taken its place.
-func (m *Master) reap(ctx context.Context, health autopilot.State, r *session.Roster) error {
+func (m *Master) reap(ctx context.Context, health api.AutopilotState, r *session.Roster) error {
 	n := health.Replaced()
 	if !r.Nodes[n].Active {
 		return nil

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/upgrade"
 )
 
 // health waits until a follower hears from the leader that ok holds.
-func (r *rig) health(what string, ok func(autopilot.State) bool) (s autopilot.State) {
+func (r *rig) health(what string, ok func(api.AutopilotState) bool) (s api.AutopilotState) {
 	r.t.Helper()
 	r.waitFor(what, func() bool {
 		own, err := r.leader().OwnHealth(r.t.Context())
@@ -26,15 +27,15 @@ func (r *rig) health(what string, ok func(autopilot.State) bool) (s autopilot.St
 	return s
 }
 
-func tolerates(n int) func(autopilot.State) bool {
-	return func(s autopilot.State) bool { return s.Healthy && s.FailureTolerance == n }
+func tolerates(n int) func(api.AutopilotState) bool {
+	return func(s api.AutopilotState) bool { return s.Healthy && s.FailureTolerance == n }
 }
 
 func TestSuffrage_NeverBelowQuorum(t *testing.T) {
 	inRig(t, 3, func(t *testing.T, r *rig) {
 		ctx := t.Context()
 		first, asked := r.leader(), r.follower()
-		s := r.health("a round trip", func(s autopilot.State) bool { return tolerates(1)(s) && s.Server(asked.node).RoundTrip > 0 })
+		s := r.health("a round trip", func(s api.AutopilotState) bool { return tolerates(1)(s) && s.Server(asked.node).RoundTrip > 0 })
 		if rtt := s.Server(asked.node).RoundTrip; s.ContactLimit < s.Policy.LastContact+autopilot.RoundTrips*rtt {
 			t.Errorf("a limit of %v with a round trip of %v", s.ContactLimit, rtt)
 		}
@@ -51,7 +52,7 @@ func TestSuffrage_NeverBelowQuorum(t *testing.T) {
 		r.health("three voters", tolerates(1))
 
 		r.kill(first)
-		r.health("the loss to show", func(s autopilot.State) bool { return !s.Healthy && s.FailureTolerance == 0 })
+		r.health("the loss to show", func(s api.AutopilotState) bool { return !s.Healthy && s.FailureTolerance == 0 })
 		other := r.follower()
 		wantCode(t, other.Demote(ctx, "boss", other.node), crm.CodeGuard)
 		wantCode(t, other.RemovePeer(ctx, string(serverID(other.node))), crm.CodeGuard)
@@ -79,8 +80,8 @@ func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
 	inRig(t, 3, func(t *testing.T, r *rig) {
 		r.health("three voters", tolerates(1))
 		p, dead := autopilot.DefaultPolicy(), r.follower()
-		p.DeadAfter, p.Stabilization = autopilot.Duration(time.Minute), autopilot.Duration(15*time.Second)
-		wantCode(t, dead.SetPolicy(t.Context(), autopilot.Policy{}), crm.CodeInvalid)
+		p.DeadAfter, p.Stabilization = api.Duration(time.Minute), api.Duration(15*time.Second)
+		wantCode(t, dead.SetPolicy(t.Context(), api.AutopilotPolicy{}), crm.CodeInvalid)
 		wantCode(t, dead.SetPolicy(t.Context(), p), "")
 		if got, err := dead.Policy(); got != p || err != nil {
 			t.Errorf("policy %+v, %v", got, err)
@@ -89,7 +90,7 @@ func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
 		time.Sleep(70 * time.Second)
 		r.joinMaster(4)
 		time.Sleep(10 * time.Second)
-		s := r.health("the new master", func(s autopilot.State) bool { return s.Server(4).Healthy })
+		s := r.health("the new master", func(s api.AutopilotState) bool { return s.Server(4).Healthy })
 		if !s.Server(dead.node).Voter || s.Server(4).Voter {
 			t.Errorf("before the new master is stable: %+v", s)
 		}

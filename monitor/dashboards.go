@@ -6,7 +6,9 @@ import (
 )
 
 // Dashboards returns the five dashboards: fleet, site, masters, wan and crm.
-func Dashboards() []Dashboard { return []Dashboard{fleet(), site(), masters(), wan(), crmWork()} }
+func Dashboards() []Dashboard {
+	return []Dashboard{fleet(), site(), masters(), wanDashboard(), crmWork()}
+}
 
 // by returns a query whose series are told apart by the labels. For instance it shows the site and
 // the number of the node.
@@ -160,7 +162,7 @@ func masters() Dashboard {
 	}, machine()...)}
 }
 
-func wan() Dashboard {
+func wanDashboard() Dashboard {
 	line := []string{"instance", "peer_site"}
 	roundTrip := func(matcher string) query {
 		return by(perSecond("tradepost_wan_rtt_seconds_sum"+matcher, line...)+" / "+perSecond("tradepost_wan_rtt_seconds_count"+matcher, line...)+" > 0", line...).top()

@@ -24,12 +24,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"gopkg.in/yaml.v3"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/devcluster"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/planfile"
-	"github.com/tradepost-crm/tradepost/probe"
-	"github.com/tradepost-crm/tradepost/rollout"
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // A live is a cluster at work, and the collector of its traces.
@@ -75,18 +75,18 @@ func newLive(t *testing.T) *live {
 
 // work does what some series wait for.
 func (l *live) work(t *testing.T) {
-	ctx, here, there := t.Context(), client(t, l.Branches()[0]), client(t, l.Branches()[1])
-	made, err := here.Create(ctx, "account", httpapi.Fields{"name": "Acme", "territory": devcluster.KeyAccounts}, 0)
+	ctx, here, there := t.Context(), clientOf(t, l.Branches()[0]), clientOf(t, l.Branches()[1])
+	made, err := here.Create(ctx, "account", api.Fields{"name": "Acme", "territory": devcluster.KeyAccounts}, 0)
 	must(t, err)
 	must(t, l.Settle(ctx))
-	seen, _, err := there.Get(ctx, "account", made.Item.ID, httpapi.Asked{})
+	seen, _, err := there.Get(ctx, "account", made.Item.ID, client.Asked{})
 	must(t, err)
-	_, err = here.Patch(ctx, "account", seen.ID, made.Item.Token, httpapi.Fields{"name": "Acme Lda"}, 0)
+	_, err = here.Patch(ctx, "account", seen.ID, made.Item.Token, api.Fields{"name": "Acme Lda"}, 0)
 	must(t, err)
 	must(t, l.Settle(ctx))
-	_, err = there.Patch(ctx, "account", seen.ID, seen.Token, httpapi.Fields{"name": "Acme SA"}, 0) // a conflict
+	_, err = there.Patch(ctx, "account", seen.ID, seen.Token, api.Fields{"name": "Acme SA"}, 0) // a conflict
 	must(t, err)
-	if _, _, err := here.Get(ctx, "nothing", seen.ID, httpapi.Asked{}); err == nil {
+	if _, _, err := here.Get(ctx, "nothing", seen.ID, client.Asked{}); err == nil {
 		t.Fatal("a request for nothing is answered")
 	}
 }
@@ -113,17 +113,17 @@ func (l *live) applyPlan(t *testing.T) error {
 	}
 	leader, err := l.Leader(ctx)
 	must(t, err)
-	api := client(t, leader)
+	cl := clientOf(t, leader)
 	w, err := planfile.Read(strings.NewReader(wish))
 	must(t, err)
-	rtts, err1 := client(t, l.Branches()[0]).Echo(ctx)
-	fleet, err2 := api.FleetToPlan(ctx)
-	if err := errors.Join(err1, err2, branch.ProbeWAN(ctx), api.RecordWan(ctx, "madrid", []probe.Train{probe.NewTrain(uint32(branch.Identity().Node), rtts)}), w.Adopt(fleet)); err != nil {
+	rtts, err1 := clientOf(t, l.Branches()[0]).Echo(ctx)
+	fleet, err2 := cl.FleetToPlan(ctx)
+	if err := errors.Join(err1, err2, branch.ProbeWAN(ctx), cl.RecordWan(ctx, "madrid", []wan.Train{wan.NewTrain(uint32(branch.Identity().Node), rtts)}), w.Adopt(fleet)); err != nil {
 		return err
 	}
 	plan, err := planfile.Make(ctx, w, l.Network().Matrix(), time.Now())
 	if err == nil {
-		_, err = api.ApplyPlan(ctx, plan, rollout.Options{})
+		_, err = cl.ApplyPlan(ctx, plan, api.RolloutOptions{})
 	}
 	return err
 }
@@ -134,10 +134,10 @@ func running(t *testing.T, m *devcluster.Member) *node.Node {
 	return n
 }
 
-func client(t *testing.T, m *devcluster.Member) *httpapi.Client {
+func clientOf(t *testing.T, m *devcluster.Member) *client.Client {
 	token, err := running(t, m).AdminToken()
 	must(t, err)
-	return &httpapi.Client{BaseURL: "http://" + running(t, m).HTTPAddr(), Token: token}
+	return &client.Client{BaseURL: "http://" + running(t, m).HTTPAddr(), Token: token}
 }
 
 func eventually(t *testing.T, fn func() error) {
@@ -189,11 +189,11 @@ func (l *live) testValues(t *testing.T) {
 	for series := range growth {
 		growth[series] += value(series)
 	}
-	api := client(t, branch)
-	_, err := api.Create(t.Context(), "lead", httpapi.Fields{"last_name": "Reis"}, 0)
+	cl := clientOf(t, branch)
+	_, err := cl.Create(t.Context(), "lead", api.Fields{"last_name": "Reis"}, 0)
 	must(t, err)
-	must(t, api.Export(t.Context(), "lead", httpapi.Export{}, io.Discard))
-	if _, err := get(api.BaseURL + "/api/v1/lead"); err == nil {
+	must(t, cl.Export(t.Context(), "lead", client.Export{}, io.Discard))
+	if _, err := get(cl.BaseURL + "/api/v1/lead"); err == nil {
 		t.Error("a stranger is answered")
 	}
 	eventually(t, func() (all error) {

@@ -13,13 +13,13 @@ import (
 	"testing"
 )
 
-// A server is the URL of a Prometheus.
-type server string
+// A prometheusURL is the URL of a Prometheus.
+type prometheusURL string
 
 var listening = regexp.MustCompile(`Listening on.* address=(127\.0\.0\.1:\d+)`)
 
 // prometheus runs one that scrapes the nodes and evaluates the rules, until the test ends.
-func (l *live) prometheus(t *testing.T, feature string) (s server) {
+func (l *live) prometheus(t *testing.T, feature string) (s prometheusURL) {
 	need(t, "prometheus")
 	dir := t.TempDir()
 	var targets []string
@@ -43,14 +43,14 @@ func (l *live) prometheus(t *testing.T, feature string) (s server) {
 		if m == nil {
 			return fmt.Errorf("no port in the log: %s", read(t, log.Name()))
 		}
-		s = server("http://" + string(m[1]))
+		s = prometheusURL("http://" + string(m[1]))
 		return nil
 	})
 	return s
 }
 
 // answers returns an error unless the answer to a query holds a text.
-func (s server) answers(path, expr, want string) error {
+func (s prometheusURL) answers(path, expr, want string) error {
 	body, err := get(string(s) + "/api/v1/" + path + "?query=" + url.QueryEscape(expr))
 	if err != nil || !strings.Contains(string(body), want) {
 		return errors.Join(fmt.Errorf("%s %s: no %s in %s", path, expr, want, body), err)

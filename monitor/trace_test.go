@@ -97,7 +97,7 @@ POST /api/v1/{entity} at madrid
 
 // edit makes an account that both branches hold, and returns the trace id of the answer.
 func (l *live) edit(t *testing.T) string {
-	api := client(t, l.Branches()[0])
+	api := clientOf(t, l.Branches()[0])
 	req, err := http.NewRequestWithContext(t.Context(), "POST", api.BaseURL+"/api/v1/account", strings.NewReader(`{"name":"Traced","territory":"`+devcluster.KeyAccounts+`"}`))
 	must(t, err)
 	req.Header = http.Header{"Authorization": {"Bearer " + api.Token}, "Content-Type": {"application/json"}}

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/gossip"
 	"github.com/tradepost-crm/tradepost/httpapi"
@@ -149,7 +150,7 @@ func (n *Node) inSession(ctx context.Context) (out []httpapi.Member, err error) 
 	return out, err
 }
 
-func (n *Node) check(ctx context.Context) ([]httpapi.Finding, error) {
+func (n *Node) check(ctx context.Context) ([]api.Finding, error) {
 	if n.master != nil {
 		found, err := n.master.Check(ctx)
 		return masterFindings(found), err
@@ -158,7 +159,7 @@ func (n *Node) check(ctx context.Context) ([]httpapi.Finding, error) {
 	return replicaFindings(found), err
 }
 
-func (n *Node) outbox(ctx context.Context) ([]httpapi.OutboxEntry, error) {
+func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
 	entries, err := n.replica.Outbox(ctx)
 	if err != nil {
 		return nil, err
@@ -168,28 +169,28 @@ func (n *Node) outbox(ctx context.Context) ([]httpapi.OutboxEntry, error) {
 		schema = r.Schema()
 		return nil
 	})
-	out := make([]httpapi.OutboxEntry, 0, len(entries))
+	out := make([]api.OutboxEntry, 0, len(entries))
 	for _, e := range entries {
 		m := e.Mutation
-		out = append(out, httpapi.OutboxEntry{Seq: m.Seq, At: e.At, Actor: m.Actor, Intent: m.Intent, Bytes: e.Bytes, Ops: crm.FormatOps(schema, m.Ops)})
+		out = append(out, api.OutboxEntry{Seq: m.Seq, At: e.At, Actor: m.Actor, Intent: m.Intent, Bytes: e.Bytes, Ops: crm.FormatOps(schema, m.Ops)})
 	}
 	return out, err
 }
 
-func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (httpapi.JoinToken, error) {
+func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
 	js, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
 	if err != nil {
-		return httpapi.JoinToken{}, err
+		return api.JoinToken{}, err
 	}
 	text, err := js.Encode()
-	return httpapi.JoinToken{Token: text, Site: site, Role: role, Expires: n.env.Now().Add(ttl).UTC()}, err
+	return api.JoinToken{Token: text, Site: site, Role: role, Expires: n.env.Now().Add(ttl).UTC()}, err
 }
 
-func (n *Node) peers(ctx context.Context) ([]httpapi.Peer, error) {
+func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {
 	list, err := n.master.ListPeers(ctx)
-	out := make([]httpapi.Peer, 0, len(list))
+	out := make([]api.Peer, 0, len(list))
 	for _, p := range list {
-		out = append(out, httpapi.Peer{ID: p.ID, Address: p.Address, Suffrage: p.Suffrage, Leader: p.Leader, Stale: p.Stale})
+		out = append(out, api.Peer{ID: p.ID, Address: p.Address, Suffrage: p.Suffrage, Leader: p.Leader, Stale: p.Stale})
 	}
 	return out, err
 }

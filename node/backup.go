@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/backup"
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/jobs"
 	"github.com/tradepost-crm/tradepost/master"
@@ -72,7 +73,7 @@ func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, err
 	}
 	b, err := SaveBackup(ctx, filepath.Join(dir, snapshotName), func(w io.Writer) error { return n.writeBackup(ctx, w) })
 	return backup.Snapshot{
-		Position: backup.Position{Cluster: b.Cluster, Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, Taken: b.Taken, State: b.State},
+		Position: backupset.Position{Cluster: b.Cluster, Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, Taken: b.Taken, State: b.State},
 		Announce: func(ctx context.Context) error { return n.master.Announce(ctx, b) },
 	}, err
 }
@@ -120,7 +121,7 @@ type Unpacked struct {
 
 // Unpack fetches a backup into a new directory below parent; "" means the system's temporary one.
 // Errors are those of [backup.Target.Fetch] and [master.VerifyBackup], and leave nothing behind.
-func Unpack(ctx context.Context, from *backup.Target, m backup.Manifest, identities []byte, parent string, env Env) (*Unpacked, error) {
+func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, identities []byte, parent string, env Env) (*Unpacked, error) {
 	const op = "unpack backup"
 	if parent == "" {
 		parent = os.TempDir()
@@ -142,7 +143,7 @@ func Unpack(ctx context.Context, from *backup.Target, m backup.Manifest, identit
 	return u, nil
 }
 
-func (u *Unpacked) check(ctx context.Context, m backup.Manifest, env Env) error {
+func (u *Unpacked) check(ctx context.Context, m backupset.Manifest, env Env) error {
 	b, err := master.VerifyBackup(ctx, u.Snapshot)
 	if err != nil {
 		return err

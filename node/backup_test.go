@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/backup"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -64,7 +64,7 @@ func testBackupBringsBackALostMaster(t *testing.T) {
 		t.Error("the backup holds keys of sealed fields")
 	}
 
-	_, err = branch.api.Create(ctx, "account", httpapi.Fields{"name": "Zenith after the backup"}, 0)
+	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Zenith after the backup"}, 0)
 	must(t, err)
 	hasZenith := func() error {
 		_, err := hq.master.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {

@@ -17,7 +17,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // newStubbornProvider starts an OpenID provider that vouches for nobody.
@@ -42,10 +43,10 @@ func TestCanaries(t *testing.T) {
 	logs := keepLog(t)
 	master, branch := newPair(t)
 	ctx := t.Context()
-	const password, mistyped, sealed, client = "gravel umbrella sonata", "gravel umbrela sonata", "X7Q-55019-CANARY", "client-secret-of-the-canary"
+	const password, mistyped, sealed, oauthSecret = "gravel umbrella sonata", "gravel umbrela sonata", "X7Q-55019-CANARY", "client-secret-of-the-canary"
 	branch.stop()
 	secret := filepath.Join(t.TempDir(), "client.secret")
-	must(t, os.WriteFile(secret, []byte(client+"\n"), 0o600))
+	must(t, os.WriteFile(secret, []byte(oauthSecret+"\n"), 0o600))
 	set := branch.set
 	set.EgressAllow = []string{"127.0.0.1"}
 	set.SignIn.OpenID = []OpenID{{Name: "there", Issuer: newStubbornProvider(t), ClientID: "tradepost", SecretFile: secret}}
@@ -80,21 +81,21 @@ func TestCanaries(t *testing.T) {
 		return resp
 	}
 
-	made, err := master.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
+	made, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := branch.api.Get(ctx, "user", made.Item.ID, httpapi.Asked{})
+		_, _, err := branch.api.Get(ctx, "user", made.Item.ID, client.Asked{})
 		return err
 	})
 	must(t, branch.api.SetPassword(ctx, made.Item.ID, password))
-	invited, err := branch.api.Create(ctx, "user", httpapi.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
+	invited, err := branch.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
 	must(t, err)
 	invitation, err := branch.api.Invite(ctx, invited.Item.ID, false, false)
 	must(t, err)
 	_, link, _ := strings.Cut(invitation.Path, "=")
 	given, err := branch.api.GiveToken(ctx, "user", made.Item.ID)
 	must(t, err)
-	_, err = master.api.Create(ctx, "site", httpapi.Fields{"name": "porto", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
+	_, err = master.api.Create(ctx, "site", api.Fields{"name": "porto", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
 	must(t, err)
 	joining, err := master.api.CreateToken(ctx, "porto", "replica", time.Hour)
 	must(t, err)
@@ -103,19 +104,19 @@ func TestCanaries(t *testing.T) {
 	bearer, err := auth.NewBearer(master.env.real().Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(bearer), time.Now().UTC()
-	_, err = master.api.Create(ctx, "connector", httpapi.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
+	_, err = master.api.Create(ctx, "connector", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := (&httpapi.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Page(ctx, "account", httpapi.Query{})
+		_, _, err := (&client.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Page(ctx, "account", client.Query{})
 		return err
 	})
 	eventually(t, func() error {
-		_, err := branch.api.Create(ctx, "contact", httpapi.Fields{"last_name": "Silva", "national_id": sealed}, 0)
+		_, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": sealed}, 0)
 		return err
 	})
 
 	ask(201, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"}`, "")
-	var totp httpapi.PicturedTOTP
+	var totp api.PicturedTOTP
 	must(t, json.NewDecoder(ask(200, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, "").Body).Decode(&totp))
 	ask(400, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, "")
 	ask(201, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(totp.Secret).Code(time.Now())+`"}`, "")
@@ -154,7 +155,7 @@ func TestCanaries(t *testing.T) {
 	master.stop()
 
 	for _, dir := range []string{logs, master.set.Dir, branch.set.Dir} {
-		nowhere(t, dir, password, mistyped, sealed, client, link, given.Token, bearer, session, joining.Token, hex.EncodeToString(join.Token.Secret[:]))
+		nowhere(t, dir, password, mistyped, sealed, oauthSecret, link, given.Token, bearer, session, joining.Token, hex.EncodeToString(join.Token.Secret[:]))
 	}
 	nowhere(t, logs, totp.Secret, branch.api.Token)
 	for _, dir := range []string{master.set.Dir, branch.set.Dir} {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/vault"
@@ -25,7 +25,7 @@ import (
 // CheckDir checks the files of a stopped node as [Node] checks those of a running
 // one. They are only read: a replica's are copied to a directory in temp first
 // ("" for the system's, or the vault), as opening a replica repairs what it can.
-func CheckDir(ctx context.Context, dir, temp string) ([]httpapi.Finding, error) {
+func CheckDir(ctx context.Context, dir, temp string) ([]api.Finding, error) {
 	id, err := ReadIdentity(dir)
 	if err != nil {
 		return nil, err
@@ -51,12 +51,12 @@ func CheckDir(ctx context.Context, dir, temp string) ([]httpapi.Finding, error) 
 	v, _, err := VerifyAudit(dir, ca, audit.Known{First: math.MaxInt64}) // what was taken away is for audit verify
 	if err == nil && v.Finding != nil {
 		e := v.Finding.Err()
-		found = append(found, httpapi.Finding{Kind: "audit", Item: e.Item, Message: e.Message})
+		found = append(found, api.Finding{Kind: "audit", Item: e.Item, Message: e.Message})
 	}
 	return found, err
 }
 
-func checkStore(ctx context.Context, id Identity, dir, temp string) ([]httpapi.Finding, error) {
+func checkStore(ctx context.Context, id Identity, dir, temp string) ([]api.Finding, error) {
 	if id.Role == auth.RoleMaster {
 		return checkMasterFile(ctx, filepath.Join(dir, "master.db"))
 	}
@@ -77,7 +77,7 @@ func missing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-func checkMasterFile(ctx context.Context, path string) (out []httpapi.Finding, err error) {
+func checkMasterFile(ctx context.Context, path string) (out []api.Finding, err error) {
 	if missing(path) {
 		return nil, nil // it has never run
 	}
@@ -93,24 +93,24 @@ func checkMasterFile(ctx context.Context, path string) (out []httpapi.Finding, e
 	return out, errors.Join(err, db.Close())
 }
 
-func masterFindings(found []store.Finding) []httpapi.Finding {
-	out := make([]httpapi.Finding, 0, len(found))
+func masterFindings(found []store.Finding) []api.Finding {
+	out := make([]api.Finding, 0, len(found))
 	for _, f := range found {
 		out = append(out, finding("master", f))
 	}
 	return out
 }
 
-func finding(file string, f store.Finding) httpapi.Finding {
-	out := httpapi.Finding{Kind: file + "/" + f.Bucket, Item: f.Item, Message: f.Detail, Territory: f.Territory}
+func finding(file string, f store.Finding) api.Finding {
+	out := api.Finding{Kind: file + "/" + f.Bucket, Item: f.Item, Message: f.Detail, Territory: f.Territory}
 	if f.Territory != 0 {
 		out.Bucket = &f.DigestBucket
 	}
 	return out
 }
 
-func replicaFindings(found []replica.Finding) []httpapi.Finding {
-	out := make([]httpapi.Finding, 0, len(found))
+func replicaFindings(found []replica.Finding) []api.Finding {
+	out := make([]api.Finding, 0, len(found))
 	for _, f := range found {
 		out = append(out, finding(f.File, f.Finding))
 	}
@@ -120,7 +120,7 @@ func replicaFindings(found []replica.Finding) []httpapi.Finding {
 // checkReplicaFiles holds both files open while it copies them, so that no node
 // starts to write meanwhile and a file that is not usable at all is refused as it
 // is, not as its repaired copy.
-func checkReplicaFiles(ctx context.Context, id Identity, base, journal, temp string) (out []httpapi.Finding, err error) {
+func checkReplicaFiles(ctx context.Context, id Identity, base, journal, temp string) (out []api.Finding, err error) {
 	work, err := os.MkdirTemp(temp, "tradepost-check-")
 	if err != nil {
 		return nil, err
@@ -144,7 +144,7 @@ func checkReplicaFiles(ctx context.Context, id Identity, base, journal, temp str
 	return checkReplicaCopy(ctx, id, work)
 }
 
-func checkReplicaCopy(ctx context.Context, id Identity, dir string) ([]httpapi.Finding, error) {
+func checkReplicaCopy(ctx context.Context, id Identity, dir string) ([]api.Finding, error) {
 	r, err := replica.Open(replica.Config{
 		Dir: dir, ID: replica.ID{Cluster: id.Cluster, Site: id.Site, Node: id.Node}, Masters: func() []string { return nil },
 		Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("a check opens no session") },

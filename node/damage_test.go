@@ -11,9 +11,9 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // spoilAccount flips a bit of the first account in a stopped node's file.
@@ -112,6 +112,6 @@ func testCheckDirNamesTheBucket(t *testing.T) {
 		}
 	}
 	if !kinds["base/live"] || !kinds["base/digest"] {
-		t.Errorf("found %+v", []httpapi.Finding(found))
+		t.Errorf("found %+v", []api.Finding(found))
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // TestRestore_ErasesAgain: who was erased after the backup is gone before the restored master
@@ -22,9 +23,9 @@ func testRestoreErasesAgain(t *testing.T) {
 	m, ctx := run(t, s), t.Context()
 	var made []string
 	for _, name := range []string{"Xylandersson", "Silva"} {
-		var c httpapi.Edited
+		var c client.Edited
 		eventually(t, func() (err error) {
-			c, err = m.api.Create(ctx, "contact", httpapi.Fields{"last_name": name}, httpapi.Wait(10*time.Second))
+			c, err = m.api.Create(ctx, "contact", api.Fields{"last_name": name}, client.Wait(10*time.Second))
 			return err
 		})
 		made = append(made, c.Item.ID)
@@ -32,7 +33,7 @@ func testRestoreErasesAgain(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "before.db")
 	_, err := SaveBackup(ctx, backup, func(w io.Writer) error { return m.writeBackup(ctx, w) })
 	must(t, err)
-	_, err = m.api.ErasePerson(ctx, httpapi.Forgetting{Of: []string{"contact:" + made[0]}, Reason: "asked"})
+	_, err = m.api.ErasePerson(ctx, api.Forgetting{Of: []string{"contact:" + made[0]}, Reason: "asked"})
 	must(t, err)
 	eventually(t, func() error {
 		if noted, err := readErased(s); err != nil || len(noted) != 1 {
@@ -50,7 +51,7 @@ func testRestoreErasesAgain(t *testing.T) {
 		if rec := m.record(t, "contact", made[0]); !rec.Erased() {
 			t.Errorf("after a restore she is there: %v", rec)
 		}
-		if _, _, err := m.api.Get(ctx, "contact", made[1], httpapi.Asked{}); err != nil {
+		if _, _, err := m.api.Get(ctx, "contact", made[1], client.Asked{}); err != nil {
 			t.Errorf("who was not erased: %v", err)
 		}
 		backup = filepath.Join(t.TempDir(), "after.db")

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -123,7 +123,7 @@ func testExchangeInterruptedBeforeItIsDecided(t *testing.T) {
 	must(t, err)
 	m := run(t, s)
 	eventually(t, func() error {
-		_, err := m.api.Create(t.Context(), "territory", httpapi.Fields{"code": "north", "name": "North"}, 0)
+		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
 		return err
 	})
 	m.stop()

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 const (
@@ -23,10 +23,10 @@ const (
 
 // A pulse is what a node has said of itself.
 type pulse struct {
-	Node   crm.NodeID     `json:"node"`
-	At     int64          `json:"at"`     // by its own clock, in Unix milliseconds: the order of what it says
-	Age    int64          `json:"age"`    // milliseconds since then, as far as who passes it on knows
-	Vitals httpapi.Vitals `json:"vitals"` //
+	Node   crm.NodeID `json:"node"`
+	At     int64      `json:"at"`     // by its own clock, in Unix milliseconds: the order of what it says
+	Age    int64      `json:"age"`    // milliseconds since then, as far as who passes it on knows
+	Vitals api.Vitals `json:"vitals"` //
 
 	heard time.Time // when it was said, by this node's clock
 	below bool      // it came from the node itself, or through a relay that this one serves

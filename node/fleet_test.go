@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // What a node said goes around among the others and gets older all the time.
@@ -85,7 +85,7 @@ func testFleetLiar(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	var f fleet
 	f.learn([]pulse{{Node: 4, At: math.MaxInt64}}, 5, 1, true, now)
-	f.learn([]pulse{{Node: 4, At: now.Add(time.Second).UnixMilli(), Vitals: httpapi.Vitals{Version: "true"}}}, 6, 1, true, now.Add(2*time.Second))
+	f.learn([]pulse{{Node: 4, At: now.Add(time.Second).UnixMilli(), Vitals: api.Vitals{Version: "true"}}}, 6, 1, true, now.Add(2*time.Second))
 	if got := f.known(now, false); got[0].Vitals.Version != "true" {
 		t.Error("a lie about tomorrow keeps the truth of today out")
 	}
@@ -106,7 +106,7 @@ func testFleetBothTell(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			unknown := func(n httpapi.NodeText) bool {
+			unknown := func(n api.NodeText) bool {
 				return n.Vitals == nil || n.ToldSeconds == nil || n.Silent || n.Vitals.Records == 0 || n.Vitals.DiskUsed == 0 || n.Vitals.CertificateEnds.IsZero() || n.Vitals.Clock.IsZero() || n.Role == "replica" && !n.Vitals.Connected
 			}
 			if len(nodes) != 2 || slices.ContainsFunc(nodes, unknown) {

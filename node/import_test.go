@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/httpapi"
@@ -20,10 +22,10 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-var accountRows = datafile.Spec{Entity: "account"}
+var accountRows = api.ImportSpec{Entity: "account"}
 
 // importCSV runs an import until it is no longer active.
-func importCSV(t *testing.T, j *jobs.Jobs, spec datafile.Spec, content string) jobs.Job {
+func importCSV(t *testing.T, j *jobs.Jobs, spec api.ImportSpec, content string) api.Job {
 	t.Helper()
 	job, err := j.Upload(t.Context(), "file.csv", "test", strings.NewReader(content))
 	must(t, err)
@@ -35,7 +37,7 @@ func importCSV(t *testing.T, j *jobs.Jobs, spec datafile.Spec, content string) j
 }
 
 // finished waits for the end of a job, also of a pending one.
-func finished(t *testing.T, j *jobs.Jobs, id int) (job jobs.Job) {
+func finished(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
 	t.Helper()
 	eventually(t, func() (err error) {
 		if job, err = j.Get(t.Context(), id, 0); err == nil && job.State.Unfinished() {
@@ -47,7 +49,7 @@ func finished(t *testing.T, j *jobs.Jobs, id int) (job jobs.Job) {
 }
 
 // wantJob checks the state and counts of a job, and its file of failed rows, each as "line code".
-func wantJob(t *testing.T, j *jobs.Jobs, job jobs.Job, state jobs.State, counts datafile.Counts, failed ...string) {
+func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts api.Counts, failed ...string) {
 	t.Helper()
 	job.Counts.Alike = 0
 	if job.State != state || job.Counts != counts {
@@ -88,14 +90,14 @@ func (r *running) accountNames(t *testing.T, prefix string) map[string]string {
 func createAtHQ(t *testing.T, master *running, key string) {
 	t.Helper()
 	eventually(t, master.bare().Ready)
-	_, err := master.api.Create(t.Context(), "account", httpapi.Fields{"external_id": key, "name": "Held " + key}, httpapi.Wait(httpapi.MaxWait))
+	_, err := master.api.Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(httpapi.MaxWait))
 	must(t, err)
 }
 
 // importAtHQ is createAtHQ by an import, so that the account has the id that the branch would give it.
 func importAtHQ(t *testing.T, master *running, key string) {
 	t.Helper()
-	wantJob(t, master.jobs, importCSV(t, master.jobs, accountRows, "external_id,name\n"+key+",Held "+key+"\n"), jobs.Done, datafile.Counts{Created: 1})
+	wantJob(t, master.jobs, importCSV(t, master.jobs, accountRows, "external_id,name\n"+key+",Held "+key+"\n"), api.JobDone, api.Counts{Created: 1})
 }
 
 // takeKey has the master reject the branch's next import of the key.
@@ -136,19 +138,19 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	eventually(t, branch.keys.Sealing) // a file that is uploaded earlier does not survive a restart
 	takeKey(t, master, branch, "A40")
 	createAtHQ(t, master, "C2")
-	wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, "external_id,name\nC0,Old\nC1,Older\nC3,Oldest\n"), jobs.Done, datafile.Counts{Created: 3})
+	wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, "external_id,name\nC0,Old\nC1,Older\nC3,Oldest\n"), api.JobDone, api.Counts{Created: 3})
 	master.stop()
 	waitConnected(t, branch, false)
 
 	rows, want := numberedAccounts("A", 150)
 	accounts := importCSV(t, branch.jobs, accountRows, rows+"A7,Renamed\nA40,Firm A40\n")
-	wantJob(t, branch.jobs, accounts, jobs.Pending, datafile.Counts{Created: 150, Updated: 1, Unchanged: 1, Pending: 152})
-	contacts := importCSV(t, branch.jobs, datafile.Spec{Entity: "contact"}, "external_id,last_name,account\nP1,Berg,A1\nP2,Dahl,A40\nP3,Lund,A120\n")
-	wantJob(t, branch.jobs, contacts, jobs.Pending, datafile.Counts{Created: 3, Pending: 3})
+	wantJob(t, branch.jobs, accounts, api.JobPending, api.Counts{Created: 150, Updated: 1, Unchanged: 1, Pending: 152})
+	contacts := importCSV(t, branch.jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name,account\nP1,Berg,A1\nP2,Dahl,A40\nP3,Lund,A120\n")
+	wantJob(t, branch.jobs, contacts, api.JobPending, api.Counts{Created: 3, Pending: 3})
 	parked := importCSV(t, branch.jobs, accountRows, "external_id,name\nB0,Birch\nB1,Beech\nB2,Box\n")
-	page, _, err := branch.api.Page(ctx, "account", httpapi.Query{Filter: `external_id.startsWith("C")`, Sort: "external_id"})
+	page, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `external_id.startsWith("C")`, Sort: "external_id"})
 	must(t, err)
-	changes := importCSV(t, branch.jobs, datafile.Spec{Entity: "account", Key: "id"},
+	changes := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"},
 		fmt.Sprintf("id,external_id,name\n%s,C0,Imported\n%s,C1,Imported too\n%s,C2,Cedar\n", page.Items[0].ID, page.Items[1].ID, page.Items[2].ID))
 	if err := branch.jobs.Remove(accounts.ID); err == nil {
 		t.Error("a pending job was removed")
@@ -158,15 +160,15 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	master = run(t, master.set)
 	createAtHQ(t, master, "D")
 	importAtHQ(t, master, "B1")
-	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", httpapi.Fields{"name": "Edited meanwhile"}, httpapi.Wait(httpapi.MaxWait))
+	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(httpapi.MaxWait))
 	must(t, err)
 	branch = run(t, branch.set)
 	j := branch.jobs
 
-	wantJob(t, j, finished(t, j, accounts.ID), jobs.Done, datafile.Counts{Created: 149, Updated: 1, Failed: 2}, "42 already_exists", "153 already_exists")
-	wantJob(t, j, finished(t, j, contacts.ID), jobs.Done, datafile.Counts{Created: 2, Failed: 1}, "3 not_found")
-	wantJob(t, j, finished(t, j, parked.ID), jobs.Done, datafile.Counts{Created: 2, Failed: 1}, "3 already_exists")
-	wantJob(t, j, finished(t, j, changes.ID), jobs.Done, datafile.Counts{Updated: 1, Failed: 2}, "2 conflict", "4 duplicate_key")
+	wantJob(t, j, finished(t, j, accounts.ID), api.JobDone, api.Counts{Created: 149, Updated: 1, Failed: 2}, "42 already_exists", "153 already_exists")
+	wantJob(t, j, finished(t, j, contacts.ID), api.JobDone, api.Counts{Created: 2, Failed: 1}, "3 not_found")
+	wantJob(t, j, finished(t, j, parked.ID), api.JobDone, api.Counts{Created: 2, Failed: 1}, "3 already_exists")
+	wantJob(t, j, finished(t, j, changes.ID), api.JobDone, api.Counts{Updated: 1, Failed: 2}, "2 conflict", "4 duplicate_key")
 	want["A7"], want["A40"], want["D"] = "Renamed", "Held A40", "Held D"
 	want["B0"], want["B1"], want["B2"] = "Birch", "Held B1", "Box"
 	want["C0"], want["C1"], want["C2"], want["C3"] = "Edited meanwhile", "Imported too", "Held C2", "Oldest"
@@ -178,11 +180,11 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 
 	for _, c := range []struct {
 		id   int
-		want datafile.Undone
-	}{{contacts.ID, datafile.Undone{Deleted: 2}}, {accounts.ID, datafile.Undone{Deleted: 149, Restored: 1}}} {
+		want api.ImportUndone
+	}{{contacts.ID, api.ImportUndone{Deleted: 2}}, {accounts.ID, api.ImportUndone{Deleted: 149, Restored: 1}}} {
 		_, err = j.Undo(c.id, "test")
 		must(t, err)
-		if job := finished(t, j, c.id); job.State != jobs.Undone || *job.Undo != c.want {
+		if job := finished(t, j, c.id); job.State != api.JobUndone || *job.Undo != c.want {
 			t.Errorf("undo of job %d: %s %+v %+v, want %+v", c.id, job.State, *job.Undo, job.Left, c.want)
 		}
 	}
@@ -233,13 +235,13 @@ func TestImport_Online(t *testing.T) {
 		for i := range 150 {
 			rows += fmt.Sprintf("K%d,K-%[1]d,Bolt\n", i)
 		}
-		job := importCSV(t, master.jobs, datafile.Spec{Entity: "product"}, strings.Replace(rows, "K-40,", "K-7,", 1))
-		wantJob(t, master.jobs, job, jobs.Done, datafile.Counts{Created: 149, Failed: 1}, "42 duplicate_key")
+		job := importCSV(t, master.jobs, api.ImportSpec{Entity: "product"}, strings.Replace(rows, "K-40,", "K-7,", 1))
+		wantJob(t, master.jobs, job, api.JobDone, api.Counts{Created: 149, Failed: 1}, "42 duplicate_key")
 	})
 	t.Run("ConnectedBranchWaitsForOutcomes", func(t *testing.T) {
 		takeKey(t, master, branch, "E40")
 		rows, want := numberedAccounts("E", 150)
-		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, rows), jobs.Done, datafile.Counts{Created: 149, Failed: 1}, "42 already_exists")
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, rows), api.JobDone, api.Counts{Created: 149, Failed: 1}, "42 already_exists")
 		want["E40"] = "Held E40"
 		wantNames(t, "E", want)
 	})
@@ -247,31 +249,31 @@ func TestImport_Online(t *testing.T) {
 		takeKey(t, master, branch, "F1")
 		j := lockstepJobs(t, branch, nil)
 		job := importCSV(t, j, accountRows, "external_id,name\nF0,First\nF1,Taken\nF0,Second\n")
-		wantJob(t, j, job, jobs.Done, datafile.Counts{Created: 1, Updated: 1, Failed: 1}, "3 already_exists")
+		wantJob(t, j, job, api.JobDone, api.Counts{Created: 1, Updated: 1, Failed: 1}, "3 already_exists")
 		wantNames(t, "F", map[string]string{"F0": "Second", "F1": "Held F1"})
 	})
 	t.Run("ChildOfRetriedRow", func(t *testing.T) {
 		takeKey(t, master, branch, "G1")
 		j := lockstepJobs(t, branch, nil)
 		job := importCSV(t, j, accountRows, "external_id,name,parent\nG0,Gum,\nG1,Taken,\nG2,Ginkgo,G0\nG3,Guava,G1\n")
-		wantJob(t, j, job, jobs.Done, datafile.Counts{Created: 2, Failed: 2}, "3 already_exists", "5 not_found")
+		wantJob(t, j, job, api.JobDone, api.Counts{Created: 2, Failed: 2}, "3 already_exists", "5 not_found")
 		wantNames(t, "G", map[string]string{"G0": "Gum", "G1": "Held G1", "G2": "Ginkgo"})
 	})
 	t.Run("RejectedLink", func(t *testing.T) {
 		createAtHQ(t, master, "H1")
-		spec := datafile.Spec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
+		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
 		job := importCSV(t, branch.jobs, spec, "external_id,last_name,firm\nQ0,Berg,H0\nQ1,Dahl,H1\nQ2,Lund,H2\n")
-		wantJob(t, branch.jobs, job, jobs.Done, datafile.Counts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
+		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
 		wantNames(t, "H", map[string]string{"H0": "H0", "H1": "Held H1", "H2": "H2"})
 	})
 	t.Run("RowStoredWithoutItsKey", func(t *testing.T) {
 		createAtHQ(t, master, "L1")
 		job := importCSV(t, branch.jobs, accountRows, "external_id,name\nL0,Larch\nL1,Linden\n")
-		wantJob(t, branch.jobs, job, jobs.Done, datafile.Counts{Created: 2, Partial: 1}, "3 duplicate_key")
+		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Partial: 1}, "3 duplicate_key")
 		createAtHQ(t, master, "L2")
 		takeKey(t, master, branch, "L3")
 		job = importCSV(t, branch.jobs, accountRows, "external_id,name\nL2,Lime\nL3,Laurel\n")
-		wantJob(t, branch.jobs, job, jobs.Done, datafile.Counts{Created: 1, Partial: 1, Failed: 1}, "2 duplicate_key", "3 already_exists")
+		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 1, Partial: 1, Failed: 1}, "2 duplicate_key", "3 already_exists")
 	})
 	t.Run("InterruptedRetry", func(t *testing.T) {
 		takeKey(t, master, branch, "I2")
@@ -284,22 +286,22 @@ func TestImport_Online(t *testing.T) {
 		})
 		rows, want := numberedAccounts("I", 10)
 		job := importCSV(t, j, accountRows, rows)
-		wantJob(t, j, job, jobs.Stopped, datafile.Counts{Created: 10, Pending: 10})
+		wantJob(t, j, job, api.JobStopped, api.Counts{Created: 10, Pending: 10})
 		_, err := j.Resume(job.ID, "test")
 		must(t, err)
-		wantJob(t, j, finished(t, j, job.ID), jobs.Done, datafile.Counts{Created: 9, Failed: 1}, "4 already_exists")
+		wantJob(t, j, finished(t, j, job.ID), api.JobDone, api.Counts{Created: 9, Failed: 1}, "4 already_exists")
 		want["I2"] = "Held I2"
 		wantNames(t, "I", want)
 	})
 	t.Run("UndoCountsWhatTheMasterTook", func(t *testing.T) {
 		importCSV(t, branch.jobs, accountRows, "external_id,name\nJ0,Juniper\nJ1,Jarrah\n")
-		page, _, err := branch.api.Page(t.Context(), "account", httpapi.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
+		page, _, err := branch.api.Page(t.Context(), "account", client.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
 		must(t, err)
-		job := importCSV(t, branch.jobs, datafile.Spec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
+		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
 		createAtHQ(t, master, "J0")
 		_, err = branch.jobs.Undo(job.ID, "test")
 		must(t, err)
-		if job = finished(t, branch.jobs, job.ID); job.State != jobs.Undone || *job.Undo != (datafile.Undone{Restored: 1, Left: 1}) || len(job.Left) != 1 {
+		if job = finished(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndone{Restored: 1, Left: 1}) || len(job.Left) != 1 {
 			t.Errorf("%s %+v %+v", job.State, *job.Undo, job.Left)
 		}
 		wantNames(t, "J", map[string]string{"J0": "Held J0", "J1": "Jarrah", "J2": "Juniper"})

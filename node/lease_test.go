@@ -13,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // TestLease: a branch takes what a master has signed and nothing else, and keeps it over a
@@ -83,7 +83,7 @@ func TestLease_Over(t *testing.T) { inVirtualTime(t, testLeaseOver) }
 func testLeaseOver(t *testing.T) {
 	master, lisbon := newPair(t)
 	ctx := t.Context()
-	user, err := lisbon.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon"}, 0)
+	user, err := lisbon.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "site": "lisbon"}, 0)
 	must(t, err)
 	must(t, lisbon.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
 	eventually(t, func() error {
@@ -99,7 +99,7 @@ func testLeaseOver(t *testing.T) {
 		}
 		return nil
 	})
-	saved, err := lisbon.api.Create(ctx, "account", httpapi.Fields{"name": "Globex"}, 0)
+	saved, err := lisbon.api.Create(ctx, "account", api.Fields{"name": "Globex"}, 0)
 	must(t, err)
 	age := func(by time.Duration) {
 		lisbon.lease.look()

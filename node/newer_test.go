@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // A backup does not replace records that go on where it ends, unless these cannot
@@ -21,7 +21,7 @@ func testNoNewer(t *testing.T) {
 	must(t, NoNewer(s, backup))
 	m := run(t, s)
 	eventually(t, func() error {
-		_, err := m.api.Create(t.Context(), "territory", httpapi.Fields{"code": "north", "name": "North"}, 0)
+		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
 		return err
 	})
 	later, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.writeBackup(t.Context(), w) })

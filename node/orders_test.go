@@ -17,9 +17,10 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // A servingPair is a master and a branch, and the token of a connector.
@@ -37,7 +38,7 @@ func TestDiscovery(t *testing.T) {
 	p.connector, err = auth.NewBearer(p.master.env.Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(p.connector), time.Now()
-	_, err = p.master.api.Create(t.Context(), "connector", httpapi.Fields{"name": "shop", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:])}, 0)
+	_, err = p.master.api.Create(t.Context(), "connector", api.Fields{"name": "shop", "roles": []string{"admin"}, "started": now, "until": now.Add(time.Hour), "token_hash": hex.EncodeToString(hash[:])}, 0)
 	must(t, err)
 	t.Run("OnlyAdminsGiveAddresses", p.addresses)
 	t.Run("Shift", p.shift)
@@ -51,8 +52,8 @@ func TestDiscovery(t *testing.T) {
 	t.Run("CutOff", p.cutOff)
 }
 
-func (p *servingPair) client(token string, f *httpapi.Failover) *httpapi.Client {
-	return &httpapi.Client{BaseURL: p.branch.api.BaseURL, Token: token, Failover: f}
+func (p *servingPair) client(token string, f *client.Failover) *client.Client {
+	return &client.Client{BaseURL: p.branch.api.BaseURL, Token: token, Failover: f}
 }
 
 func endsWith(t *testing.T, err error, code crm.Code) {
@@ -63,19 +64,19 @@ func endsWith(t *testing.T, err error, code crm.Code) {
 }
 
 // change returns when the branch has heard of it.
-func (p *servingPair) change(t *testing.T, of *running, c httpapi.NodeChange) {
+func (p *servingPair) change(t *testing.T, of *running, c api.NodeChange) {
 	t.Helper()
 	_, err := p.master.api.ChangeNode(t.Context(), of.id.Node, c)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := p.branch.api.Page(t.Context(), "node", httpapi.Query{Asked: httpapi.Asked{Demand: crm.Demand{Level: crm.Leader}}})
+		_, _, err := p.branch.api.Page(t.Context(), "node", client.Query{Asked: client.Asked{Demand: crm.Demand{Level: crm.Leader}}})
 		return err
 	})
 }
 
 func (p *servingPair) platform(t *testing.T, s discovery.Service) {
 	t.Helper()
-	p.change(t, p.branch, httpapi.NodeChange{Services: map[discovery.Role]discovery.Service{discovery.Platform: s}})
+	p.change(t, p.branch, api.NodeChange{Services: map[discovery.Role]discovery.Service{discovery.Platform: s}})
 }
 
 // refuses waits until the branch refuses connectors with the code; "": until it serves them.
@@ -91,7 +92,7 @@ func (p *servingPair) refuses(t *testing.T, code crm.Code) {
 }
 
 // answered returns the branch as the master shows it once no order is pending.
-func (p *servingPair) answered(t *testing.T) (n httpapi.NodeText) {
+func (p *servingPair) answered(t *testing.T) (n api.NodeText) {
 	t.Helper()
 	eventually(t, func() error {
 		nodes, err := p.master.api.Nodes(t.Context())
@@ -107,22 +108,22 @@ func (p *servingPair) answered(t *testing.T) (n httpapi.NodeText) {
 }
 
 func (p *servingPair) addresses(t *testing.T) {
-	_, err := p.branch.api.Patch(t.Context(), "node", p.answered(t).ID, "", httpapi.Fields{"url": "https://thief.example.com"}, 0)
+	_, err := p.branch.api.Patch(t.Context(), "node", p.answered(t).ID, "", api.Fields{"url": "https://thief.example.com"}, 0)
 	endsWith(t, err, crm.CodeForbidden)
 	_, err = p.master.api.Drain(t.Context(), p.branch.id.Node, false)
 	endsWith(t, err, crm.CodeGuard)
-	p.change(t, p.master, httpapi.NodeChange{URL: &p.master.api.BaseURL})
+	p.change(t, p.master, api.NodeChange{URL: &p.master.api.BaseURL})
 }
 
 func (p *servingPair) shift(t *testing.T) {
-	c := p.client(p.connector, &httpapi.Failover{Refresh: time.Nanosecond})
+	c := p.client(p.connector, &client.Failover{Refresh: time.Nanosecond})
 	for _, step := range []struct {
 		discovery.Service
 		at *running
 	}{{discovery.Service{State: discovery.Leaving}, p.branch}, {discovery.Service{State: discovery.Leaving, Shifted: 100}, p.master}, {discovery.Service{}, p.branch}} {
 		p.platform(t, step.Service)
 		eventually(t, func() error {
-			made, err := c.Create(t.Context(), "account", httpapi.Fields{"name": "Shifted"}, 0)
+			made, err := c.Create(t.Context(), "account", api.Fields{"name": "Shifted"}, 0)
 			must(t, err)
 			if made.Node != step.at.id.Node {
 				return fmt.Errorf("%v: node %d took the edit", step.Service, made.Node)
@@ -131,36 +132,36 @@ func (p *servingPair) shift(t *testing.T) {
 		})
 	}
 	p.platform(t, discovery.Service{State: discovery.Off})
-	p.refuses(t, httpapi.CodeNotServing)
-	_, _, err := p.branch.api.Page(t.Context(), "account", httpapi.Query{})
+	p.refuses(t, api.CodeNotServing)
+	_, _, err := p.branch.api.Page(t.Context(), "account", client.Query{})
 	must(t, err) // its operator needs no role
 	p.platform(t, discovery.Service{})
 	p.refuses(t, "")
 }
 
 func (p *servingPair) drain(t *testing.T) {
-	ctx, c := t.Context(), p.client(p.connector, &httpapi.Failover{})
-	before, err := c.Create(ctx, "account", httpapi.Fields{"name": "Before"}, 0)
+	ctx, c := t.Context(), p.client(p.connector, &client.Failover{})
+	before, err := c.Create(ctx, "account", api.Fields{"name": "Before"}, 0)
 	must(t, err)
 	_, err = p.master.api.Drain(ctx, p.branch.id.Node, false)
 	must(t, err)
 	p.answered(t)
-	_, _, err = p.master.api.Get(ctx, "account", before.Item.ID, httpapi.Asked{})
+	_, _, err = p.master.api.Get(ctx, "account", before.Item.ID, client.Asked{})
 	must(t, err)
-	during, err := c.Create(ctx, "account", httpapi.Fields{"name": "During"}, 0)
+	during, err := c.Create(ctx, "account", api.Fields{"name": "During"}, 0)
 	if must(t, err); during.Node != p.master.id.Node {
 		t.Errorf("node %d took the edit", during.Node)
 	}
-	_, err = p.client(p.connector, &httpapi.Failover{Sticky: true}).Create(ctx, "contact", httpapi.Fields{"last_name": "Of nobody"}, 0)
-	endsWith(t, err, httpapi.CodeNotServing)
+	_, err = p.client(p.connector, &client.Failover{Sticky: true}).Create(ctx, "contact", api.Fields{"last_name": "Of nobody"}, 0)
+	endsWith(t, err, api.CodeNotServing)
 
-	_, _, err = p.client(p.branch.api.Token, &httpapi.Failover{Sticky: true}).Page(ctx, "account", httpapi.Query{})
-	endsWith(t, err, httpapi.CodeNotServing)
-	_, _, err = p.client(p.branch.api.Token, &httpapi.Failover{Tokens: map[string]string{p.master.api.BaseURL: p.master.api.Token}}).Page(ctx, "account", httpapi.Query{})
+	_, _, err = p.client(p.branch.api.Token, &client.Failover{Sticky: true}).Page(ctx, "account", client.Query{})
+	endsWith(t, err, api.CodeNotServing)
+	_, _, err = p.client(p.branch.api.Token, &client.Failover{Tokens: map[string]string{p.master.api.BaseURL: p.master.api.Token}}).Page(ctx, "account", client.Query{})
 	must(t, err)
 	rule, refused := httptest.NewRequest("POST", "/api/v1/rules/apply", nil), httptest.NewRecorder()
 	rule.Header.Set("Authorization", "Bearer "+p.branch.api.Token)
-	if p.branch.http.ServeHTTP(refused, rule); !strings.Contains(refused.Body.String(), string(httpapi.CodeNotServing)) {
+	if p.branch.http.ServeHTTP(refused, rule); !strings.Contains(refused.Body.String(), string(api.CodeNotServing)) {
 		t.Errorf("a rule applied at a drained branch: %s", refused.Body)
 	}
 	page := httptest.NewRecorder()
@@ -172,7 +173,7 @@ func (p *servingPair) drain(t *testing.T) {
 	_, err = p.master.api.Resume(ctx, p.branch.id.Node)
 	must(t, err)
 	p.refuses(t, "")
-	_, _, err = p.branch.api.Get(ctx, "account", during.Item.ID, httpapi.Asked{})
+	_, _, err = p.branch.api.Get(ctx, "account", during.Item.ID, client.Asked{})
 	must(t, err) // it is in the branch's territory, though head office took it
 }
 
@@ -188,10 +189,10 @@ func (p *servingPair) lostAnswer(t *testing.T) {
 		proxy.ServeHTTP(w, r)
 	}))
 	defer line.Close()
-	c := &httpapi.Client{BaseURL: line.URL, Token: p.connector, Failover: &httpapi.Failover{}}
-	_, err = c.Create(t.Context(), "account", httpapi.Fields{"name": "Once"}, 0)
-	endsWith(t, err, httpapi.CodeOutcomeUnknown)
-	found, _, err := p.branch.api.Page(t.Context(), "account", httpapi.Query{Filter: `name == "Once"`})
+	c := &client.Client{BaseURL: line.URL, Token: p.connector, Failover: &client.Failover{}}
+	_, err = c.Create(t.Context(), "account", api.Fields{"name": "Once"}, 0)
+	endsWith(t, err, api.CodeOutcomeUnknown)
+	found, _, err := p.branch.api.Page(t.Context(), "account", client.Query{Filter: `name == "Once"`})
 	if must(t, err); len(found.Items) != 1 {
 		t.Errorf("it is there %d times", len(found.Items))
 	}
@@ -207,11 +208,11 @@ func (p *servingPair) lyingNode(t *testing.T) {
 		fmt.Fprintf(w, `{"node":1,"portable":true,"nodes":[{"node":1,"url":"http://%s"}]}`, r.Host)
 	}))
 	defer liar.Close()
-	p.change(t, p.master, httpapi.NodeChange{URL: &liar.URL})
+	p.change(t, p.master, api.NodeChange{URL: &liar.URL})
 	p.platform(t, discovery.Service{State: discovery.Leaving, Shifted: 100})
 	eventually(t, func() error {
 		for _, tokens := range []map[string]string{nil, {liar.URL: "its-own"}} {
-			_, _, err := p.client(p.branch.api.Token, &httpapi.Failover{Tokens: tokens}).Page(t.Context(), "account", httpapi.Query{})
+			_, _, err := p.client(p.branch.api.Token, &client.Failover{Tokens: tokens}).Page(t.Context(), "account", client.Query{})
 			must(t, err)
 		}
 		if asked.Load() < 2 {
@@ -220,22 +221,22 @@ func (p *servingPair) lyingNode(t *testing.T) {
 		return nil
 	})
 	p.platform(t, discovery.Service{})
-	p.change(t, p.master, httpapi.NodeChange{URL: &p.master.api.BaseURL})
+	p.change(t, p.master, api.NodeChange{URL: &p.master.api.BaseURL})
 }
 
 // homeIsDown: a command knows the other nodes from the one before it.
 func (p *servingPair) homeIsDown(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nodes.json")
-	_, _, err := p.client(p.connector, &httpapi.Failover{Sticky: true, File: file}).Page(t.Context(), "account", httpapi.Query{})
+	_, _, err := p.client(p.connector, &client.Failover{Sticky: true, File: file}).Page(t.Context(), "account", client.Query{})
 	must(t, err)
-	c := p.client(p.connector, &httpapi.Failover{Sticky: true, File: file})
+	c := p.client(p.connector, &client.Failover{Sticky: true, File: file})
 	c.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if addr == p.branch.HTTPAddr() {
 			return nil, errors.New("connection refused")
 		}
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}}}
-	made, err := c.Create(t.Context(), "account", httpapi.Fields{"name": "Elsewhere"}, 0)
+	made, err := c.Create(t.Context(), "account", api.Fields{"name": "Elsewhere"}, 0)
 	if must(t, err); made.Node != p.master.id.Node || made.Item.Text("territory") != "iberia" {
 		t.Errorf("node %d made %s", made.Node, made.Record)
 	}
@@ -276,7 +277,7 @@ func (p *servingPair) restartWithdrawn(t *testing.T) {
 	must(t, err)
 	p.platform(t, discovery.Service{State: discovery.Off})
 	done()
-	p.refuses(t, httpapi.CodeNotServing) // it has looked at its record again
+	p.refuses(t, api.CodeNotServing) // it has looked at its record again
 	p.platform(t, discovery.Service{})
 	p.refuses(t, "")
 }
@@ -286,7 +287,7 @@ func (p *servingPair) cutOff(t *testing.T) {
 	must(t, err)
 	p.answered(t)
 	p.master.stop()
-	p.refuses(t, httpapi.CodeNotServing)
+	p.refuses(t, api.CodeNotServing)
 	_, err = p.branch.api.Resume(t.Context(), p.branch.id.Node)
 	must(t, err)
 	p.refuses(t, "")
@@ -296,7 +297,7 @@ func (p *servingPair) cutOff(t *testing.T) {
 	if must(t, err); len(d.Nodes) != 2 || d.Nodes[0].Site != "lisbon" || d.Nodes[1].URL != p.master.api.BaseURL || d.Portable {
 		t.Errorf("%+v", d)
 	}
-	_, err = p.branch.api.Create(t.Context(), "account", httpapi.Fields{"name": "Unsent"}, 0)
+	_, err = p.branch.api.Create(t.Context(), "account", api.Fields{"name": "Unsent"}, 0)
 	if must(t, err); p.branch.orders.quiesce(t.Context()) == nil {
 		t.Error("a branch with an edit that no master has would count as drained")
 	}

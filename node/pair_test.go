@@ -18,8 +18,9 @@ import (
 
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
@@ -35,7 +36,7 @@ var quiet = Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"}
 // A running is a node that runs until stop.
 type running struct {
 	*Node
-	api  *httpapi.Client
+	api  *client.Client
 	stop func()
 }
 
@@ -53,7 +54,7 @@ func runIn(t *testing.T, s Settings, env Env) *running {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(n.Run(ctx), n.Close()) }()
-	r := &running{Node: n, api: &httpapi.Client{BaseURL: "http://" + n.HTTPAddr(), Token: token}}
+	r := &running{Node: n, api: &client.Client{BaseURL: "http://" + n.HTTPAddr(), Token: token}}
 	var stopped bool
 	r.stop = func() {
 		if cancel(); !stopped {
@@ -100,10 +101,10 @@ func newPair(t *testing.T) (master, replica *running) {
 	must(t, err)
 	master = run(t, ms)
 	eventually(t, func() error {
-		_, err := master.api.Create(ctx, "territory", httpapi.Fields{"code": "iberia", "name": "Iberia"}, 0)
+		_, err := master.api.Create(ctx, "territory", api.Fields{"code": "iberia", "name": "Iberia"}, 0)
 		return err
 	})
-	_, err = master.api.Create(ctx, "site", httpapi.Fields{"name": "lisbon", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
+	_, err = master.api.Create(ctx, "site", api.Fields{"name": "lisbon", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
 	must(t, err)
 	token, err := master.api.CreateToken(ctx, "lisbon", "replica", time.Hour)
 	must(t, err)
@@ -112,7 +113,7 @@ func newPair(t *testing.T) (master, replica *running) {
 	must(t, err)
 	replica = run(t, rs)
 	eventually(t, func() error {
-		_, err := replica.api.Create(ctx, "account", httpapi.Fields{"name": "Acme"}, 0)
+		_, err := replica.api.Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
 		return err
 	})
 	eventually(t, func() error {
@@ -160,7 +161,7 @@ func testWitness(t *testing.T, master, replica *running) {
 
 // hasHead returns an error if one node does not have a head of the other's witness.
 func hasHead(t *testing.T, one, other *running) error {
-	nodes, _, err := one.api.Page(t.Context(), "node", httpapi.Query{Filter: `role == "` + string(other.id.Role) + `"`})
+	nodes, _, err := one.api.Page(t.Context(), "node", client.Query{Filter: `role == "` + string(other.id.Role) + `"`})
 	if err != nil || len(nodes.Items) != 1 || nodes.Items[0].Text("witness") == "" {
 		return errors.Join(err, fmt.Errorf("the %s has no head of the %s's witness", one.id.Role, other.id.Role))
 	}
@@ -248,7 +249,7 @@ func testNodes(t *testing.T, replica *running) {
 // testUnauthorized: whoever is refused is told what is wrong with the token.
 func testUnauthorized(t *testing.T, n *running) {
 	for token, want := range map[string]string{"": auth.CodeTokenMissing, "nonsense": auth.CodeTokenMalformed, "tp_" + strings.Repeat("A", 43): auth.CodeTokenUnknown} {
-		api := &httpapi.Client{BaseURL: n.api.BaseURL, Token: token}
+		api := &client.Client{BaseURL: n.api.BaseURL, Token: token}
 		_, err := api.Nodes(t.Context())
 		e, ok := errors.AsType[*crm.Error](err)
 		if !ok || e.Code != crm.CodeUnauthorized || e.Item != want {
@@ -270,7 +271,7 @@ func testCheckDir(t *testing.T, master, replica string) {
 	other := clone(t, replica)
 	must(t, writeIdentity(other, Identity{Cluster: mustIdentity(t, replica).Cluster, Role: auth.RoleReplica, Site: "hq", Node: mustIdentity(t, replica).Node}))
 	found, err := CheckDir(t.Context(), other, t.TempDir())
-	if err != nil || !slices.ContainsFunc(found, func(f httpapi.Finding) bool { return f.Kind == "base/live" && f.Item == "iberia" }) {
+	if err != nil || !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == "base/live" && f.Item == "iberia" }) {
 		t.Errorf("a territory that is not the site's: %v, %v", found, err)
 	}
 	for _, name := range []string{"base.db", "journal.db"} {

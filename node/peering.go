@@ -7,20 +7,20 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/seal"
 )
 
 // peering is the httpapi.Peering of a node.
 type peering struct{ n *Node }
 
-func (p peering) Certificates() ([]httpapi.Certificate, error) {
+func (p peering) Certificates() ([]api.Certificate, error) {
 	n := p.n
-	describe := func(kind string, of Identity, c *x509.Certificate) httpapi.Certificate {
-		return httpapi.Certificate{Kind: kind, Node: of.Node, Site: of.Site, Serial: c.SerialNumber.Text(16), Ends: c.NotAfter.UTC()}
+	describe := func(kind string, of Identity, c *x509.Certificate) api.Certificate {
+		return api.Certificate{Kind: kind, Node: of.Node, Site: of.Site, Serial: c.SerialNumber.Text(16), Ends: c.NotAfter.UTC()}
 	}
-	list := []httpapi.Certificate{describe("ca", Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
+	list := []api.Certificate{describe("ca", Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
 	if n.set.WebCert == "" {
 		return list, nil
 	}
@@ -40,10 +40,10 @@ func (p peering) RotateCertificate(ctx context.Context) error {
 		Message: "no master has signed a new one; the old one holds until " + p.n.cert.Ends().Format(time.DateOnly) + ": try again when `tradepost doctor` finds line and clock good"}
 }
 
-func (p peering) Gossip() httpapi.Gossip {
-	g := httpapi.Gossip{On: p.n.joinedWith != nil, Members: []httpapi.GossipMember{}, Keys: nameGossipKeys(p.n.talk.Ring(), p.n.env.Now())}
+func (p peering) Gossip() api.Gossip {
+	g := api.Gossip{On: p.n.joinedWith != nil, Members: []api.GossipMember{}, Keys: nameGossipKeys(p.n.talk.Ring(), p.n.env.Now())}
 	for _, m := range p.n.gossiped() {
-		x := httpapi.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
+		x := api.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
 		if m.RTTKnown {
 			x.RTTMillis = milliseconds(m.RTT)
 		}
@@ -53,15 +53,15 @@ func (p peering) Gossip() httpapi.Gossip {
 }
 
 // nameGossipKeys describes what gossipKeys returns.
-func nameGossipKeys(r *seal.Ring, now time.Time) (keys []httpapi.GossipKey) {
+func nameGossipKeys(r *seal.Ring, now time.Time) (keys []api.GossipKey) {
 	current := r.Current(now)
 	if current == nil {
-		keys = append(keys, httpapi.GossipKey{ID: "joined", State: "primary"})
+		keys = append(keys, api.GossipKey{ID: "joined", State: "primary"})
 	} else if now.Sub(time.UnixMilli(current.From)) < gossipKeyGrace {
-		keys = append(keys, httpapi.GossipKey{ID: "joined", State: "retiring"})
+		keys = append(keys, api.GossipKey{ID: "joined", State: "retiring"})
 	}
 	for _, x := range r.Roots() {
-		k := httpapi.GossipKey{ID: fmt.Sprintf("%08x", uint32(x.ID)), State: "retiring", From: time.UnixMilli(x.From).UTC()}
+		k := api.GossipKey{ID: fmt.Sprintf("%08x", uint32(x.ID)), State: "retiring", From: time.UnixMilli(x.From).UTC()}
 		switch {
 		case x.Dropped():
 			continue

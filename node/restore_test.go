@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -73,19 +74,19 @@ func numbered(t *testing.T, m *running, name string) map[string]string {
 	t.Helper()
 	ctx := t.Context()
 	made := map[string]string{}
-	create := func(entity string, f httpapi.Fields) httpapi.Item {
-		var made httpapi.Edited
+	create := func(entity string, f api.Fields) api.Item {
+		var made client.Edited
 		eventually(t, func() (err error) {
-			made, err = m.api.Create(ctx, entity, f, httpapi.Wait(10*time.Second))
+			made, err = m.api.Create(ctx, entity, f, client.Wait(10*time.Second))
 			return err
 		})
 		return *made.Item
 	}
-	number := func(of httpapi.Item) string { return string(of.Fields["number"]) }
-	made["territory"] = number(create("territory", httpapi.Fields{"code": name, "name": name}))
-	account := create("account", httpapi.Fields{"name": name, "territory": name}).ID
-	made["order"] = number(create("order", httpapi.Fields{"account": account, "order_date": "2026-01-01"}))
-	create("site", httpapi.Fields{"name": name, "territories": []string{name}, "home_territory": name})
+	number := func(of api.Item) string { return string(of.Fields["number"]) }
+	made["territory"] = number(create("territory", api.Fields{"code": name, "name": name}))
+	account := create("account", api.Fields{"name": name, "territory": name}).ID
+	made["order"] = number(create("order", api.Fields{"account": account, "order_date": "2026-01-01"}))
+	create("site", api.Fields{"name": name, "territories": []string{name}, "home_territory": name})
 	token, err := m.api.CreateToken(ctx, name, "replica", time.Hour)
 	must(t, err)
 	id, err := Join(ctx, settings(t, filepath.Join(t.TempDir(), name)), auth.RoleReplica, token.Token, quiet)

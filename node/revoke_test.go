@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // TestRevocation: what head office takes away is gone at a branch in session within seconds. It
@@ -18,9 +19,9 @@ func TestRevocation(t *testing.T) { inVirtualTime(t, testRevocation) }
 func testRevocation(t *testing.T) {
 	master, replica := newPair(t)
 	ctx := t.Context()
-	user, err := master.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon"}, 0)
+	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon"}, 0)
 	must(t, err)
-	given := func() (token httpapi.UserToken) {
+	given := func() (token api.UserToken) {
 		eventually(t, func() (err error) { token, err = replica.api.GiveToken(ctx, "user", user.Item.ID); return err })
 		return token
 	}().Token
@@ -28,17 +29,17 @@ func testRevocation(t *testing.T) {
 	must(t, err)
 	hash := auth.HashBearer(bearer)
 	now := time.Now().UTC()
-	erp, err := master.api.Create(ctx, "connector", httpapi.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
+	erp, err := master.api.Create(ctx, "connector", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
 	must(t, err)
 
 	for name, c := range map[string]struct {
 		token, entity string
-		record        httpapi.Item
+		record        api.Item
 	}{"user": {given, "user", *user.Item}, "connector": {bearer, "connector", *erp.Item}} {
-		api := &httpapi.Client{BaseURL: replica.api.BaseURL, Token: c.token}
-		see := func() error { _, _, err := api.Page(ctx, "account", httpapi.Query{}); return err }
+		cl := &client.Client{BaseURL: replica.api.BaseURL, Token: c.token}
+		see := func() error { _, _, err := cl.Page(ctx, "account", client.Query{}); return err }
 		eventually(t, see)
-		_, err := master.api.Patch(ctx, c.entity, c.record.ID, "", httpapi.Fields{"active": false}, 0)
+		_, err := master.api.Patch(ctx, c.entity, c.record.ID, "", api.Fields{"active": false}, 0)
 		must(t, err)
 		start := time.Now()
 		eventually(t, func() error {

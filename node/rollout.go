@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/master"
@@ -33,7 +34,7 @@ type rollouts struct {
 
 	// Of the goroutine that runs it:
 	told, measured time.Time
-	progress       rollout.Progress // when it was measured
+	progress       api.Progress // when it was measured
 }
 
 // open returns what the HTTP server offers of it, nil at a replica.
@@ -47,7 +48,7 @@ func (r *rollouts) open(n *Node) *httpapi.Rollouts {
 	return &httpapi.Rollouts{Runner: r.runner, Verify: r.verify}
 }
 
-func (r *rollouts) verify(s *rollout.State) rollout.Report {
+func (r *rollouts) verify(s *rollout.State) api.RolloutReport {
 	return s.Verify(r.node.prober.Links(), r.node.hints)
 }
 
@@ -168,7 +169,7 @@ func (r *rollouts) health(ctx context.Context) (rollout.Health, error) {
 }
 
 // newsOf reads vitals. A replica compares its digests itself; a master's are compared here, with this one's marks.
-func newsOf(v httpapi.Vitals, heard time.Time, marks []master.Mark) rollout.News {
+func newsOf(v api.Vitals, heard time.Time, marks []master.Mark) rollout.News {
 	news := rollout.News{Ready: v.NotReady == "", DiskFree: v.DiskFree, Verified: v.Verified, Differs: v.Differs, Unsent: v.Unsent,
 		CertificateEnds: v.CertificateEnds, Clock: v.Clock, Heard: heard}
 	if i := slices.IndexFunc(marks, func(m master.Mark) bool { return m.RaftIndex == v.MarkIndex }); i >= 0 {

@@ -13,9 +13,9 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/leak"
 	"github.com/tradepost-crm/tradepost/seal"
 	"github.com/tradepost-crm/tradepost/store"
@@ -51,20 +51,20 @@ func testSealed(t *testing.T) {
 	})
 
 	master.stop()
-	made, err := branch.api.Create(ctx, "contact", httpapi.Fields{"last_name": surname, "national_id": offline}, 0)
+	made, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": surname, "national_id": offline}, 0)
 	must(t, err)
 	if got := made.Item.Text("national_id"); got != "(sealed)" {
 		t.Errorf("a reader sees %q", got)
 	}
 	silva := made.Item.ID
-	if _, err := branch.api.Create(ctx, "account", httpapi.Fields{"name": "Typo", "bank_account": "ES91 2100 0418 4502 0005 1323"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := branch.api.Create(ctx, "account", api.Fields{"name": "Typo", "bank_account": "ES91 2100 0418 4502 0005 1323"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("a bank account with wrong check digits: %v", err)
 	}
 	master = run(t, master.set)
 
 	job, err := branch.api.Upload(ctx, "people.csv", strings.NewReader("last_name,national_id,email\nRocha,"+imported+",rocha@example.com\nCosta,"+rejected+",no address\n"))
 	must(t, err)
-	_, err = branch.api.Import(ctx, job.ID, datafile.Spec{Entity: "contact"}, false)
+	_, err = branch.api.Import(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
 	must(t, err)
 	eventually(t, func() error {
 		if job, err = branch.api.Job(ctx, job.ID, 0); err != nil || job.State.Active() {
@@ -75,57 +75,57 @@ func testSealed(t *testing.T) {
 	if job.Counts.Created != 1 || job.Counts.Failed != 1 {
 		t.Fatalf("%+v", job)
 	}
-	customer, err := branch.api.Create(ctx, "account", httpapi.Fields{"name": "Vinhos", "bank_account": account, "tax_id": taxID}, 0)
+	customer, err := branch.api.Create(ctx, "account", api.Fields{"name": "Vinhos", "bank_account": account, "tax_id": taxID}, 0)
 	must(t, err)
 	var file bytes.Buffer
-	must(t, branch.api.Export(ctx, "contact", httpapi.Export{}, &file))
+	must(t, branch.api.Export(ctx, "contact", client.Export{}, &file))
 	if !strings.Contains(file.String(), "Rocha") || strings.Contains(file.String(), "national_id") {
 		t.Errorf("an export without a reason has %s", file.String())
 	}
 	file.Reset()
-	must(t, branch.api.Export(ctx, "contact", httpapi.Export{Reason: "yearly return"}, &file))
+	must(t, branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file))
 	if !strings.Contains(file.String(), imported) {
 		t.Errorf("an export with a reason has %s", file.String())
 	}
 
-	damaged, err := branch.api.Create(ctx, "contact", httpapi.Fields{"last_name": "Damaged"}, 0)
+	damaged, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Damaged"}, 0)
 	must(t, err)
 	foreign := branch.sealedValue(t, "contact", silva, "national_id")
 	id := branch.record(t, "contact", damaged.Item.ID)
 	_, err = branch.bare().Commit(ctx, crm.Request{Actor: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: id.Entity, Record: id.ID, Cells: []crm.Input{{Field: 42, Value: foreign}}}}})
 	must(t, err)
 	file.Reset()
-	err = branch.api.Export(ctx, "contact", httpapi.Export{Reason: "yearly return"}, &file)
+	err = branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file)
 	if crm.CodeOf(err) != seal.CodeForeign || !strings.Contains(err.Error(), " 1 sealed") || strings.Count(file.String(), "(unreadable)") != 1 || !strings.Contains(file.String(), imported) {
 		t.Errorf("an export with one damaged value: %v, %s", err, file.String())
 	}
 	_, err = branch.api.Delete(ctx, "contact", damaged.Item.ID, "", 0)
 	must(t, err)
 
-	if _, err := branch.api.Mutate(ctx, httpapi.MutationText{Ops: []crm.OpText{{Op: "patch", Entity: "contact", Record: silva, Fields: map[string]json.RawMessage{"last_name": json.RawMessage(`"` + surname + `"`)}}},
-		Guards: []httpapi.GuardText{{Kind: "equals", Entity: "contact", Record: silva, Field: "national_id", Value: json.RawMessage(`"` + offline + `"`)}}}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := branch.api.Mutate(ctx, api.MutationText{Ops: []crm.OpText{{Op: "patch", Entity: "contact", Record: silva, Fields: map[string]json.RawMessage{"last_name": json.RawMessage(`"` + surname + `"`)}}},
+		Guards: []api.GuardText{{Kind: "equals", Entity: "contact", Record: silva, Field: "national_id", Value: json.RawMessage(`"` + offline + `"`)}}}, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("an edit depends on what is sealed: %v", err)
 	}
-	for _, m := range []httpapi.MassUpdate{{Verb: "patch", Entity: "contact", Name: "national_id=" + offline, Set: httpapi.Fields{"national_id": offline}},
-		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offline + `"`, Set: httpapi.Fields{"title": "x"}}} {
-		if _, err := branch.api.MassUpdate(ctx, m, func(httpapi.MassResult) {}); crm.CodeOf(err) != crm.CodeInvalid {
+	for _, m := range []client.MassUpdate{{Verb: "patch", Entity: "contact", Name: "national_id=" + offline, Set: api.Fields{"national_id": offline}},
+		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offline + `"`, Set: api.Fields{"title": "x"}}} {
+		if _, err := branch.api.MassUpdate(ctx, m, func(client.MassResult) {}); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("a mass update notes what is sealed: %v", err)
 		}
 	}
 
 	nodes := []*running{master, branch}
 	eventually(t, func() error { // the masters see the account, moved, and its value under the keys of where it is
-		_, _, err := master.api.Get(ctx, "account", customer.Item.ID, httpapi.Asked{})
+		_, _, err := master.api.Get(ctx, "account", customer.Item.ID, client.Asked{})
 		return err
 	})
-	_, err = master.api.Create(ctx, "territory", httpapi.Fields{"code": "nordic", "name": "Nordic"}, httpapi.Wait(10*time.Second))
+	_, err = master.api.Create(ctx, "territory", api.Fields{"code": "nordic", "name": "Nordic"}, client.Wait(10*time.Second))
 	must(t, err)
-	_, err = master.api.Patch(ctx, "account", customer.Item.ID, "", httpapi.Fields{"territory": "nordic"}, httpapi.Wait(10*time.Second))
+	_, err = master.api.Patch(ctx, "account", customer.Item.ID, "", api.Fields{"territory": "nordic"}, client.Wait(10*time.Second))
 	must(t, err)
 	first := master.sealedValue(t, "contact", silva, "national_id")
-	twin, err := branch.api.Create(ctx, "contact", httpapi.Fields{"last_name": surname, "first_name": "Maria"}, httpapi.Wait(10*time.Second))
+	twin, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": surname, "first_name": "Maria"}, client.Wait(10*time.Second))
 	must(t, err)
-	_, err = branch.api.Merge(ctx, "contact", silva, twin.Item.ID, nil, httpapi.Wait(10*time.Second))
+	_, err = branch.api.Merge(ctx, "contact", silva, twin.Item.ID, nil, client.Wait(10*time.Second))
 	must(t, err)
 	silva = twin.Item.ID
 	old := master.sealedValue(t, "contact", silva, "national_id")
@@ -147,7 +147,7 @@ func testSealed(t *testing.T) {
 			if got, err := n.api.Reveal(ctx, "contact", silva, "national_id", "checking a passport"); err != nil || got != offline {
 				return errors.Join(err, errors.New(string(n.id.Role)+" reveals "+got))
 			}
-			found, _, err := n.api.Page(ctx, "contact", httpapi.Query{Filter: `national_id == "x7q 55019 offline"`})
+			found, _, err := n.api.Page(ctx, "contact", client.Query{Filter: `national_id == "x7q 55019 offline"`})
 			if err != nil || len(found.Items) != 1 || found.Items[0].ID != silva {
 				return errors.Join(err, errors.New(string(n.id.Role)+" does not find her"))
 			}
@@ -174,7 +174,7 @@ func testSealed(t *testing.T) {
 		t.Errorf("her name is not in the master's file, so that it is gone later shows nothing: %v", err)
 	}
 	young := master.sealedValue(t, "contact", silva, "national_id")
-	done, err := master.api.ErasePerson(ctx, httpapi.Forgetting{Of: []string{"contact:" + silva}, Reason: "a letter of 3 March"})
+	done, err := master.api.ErasePerson(ctx, api.Forgetting{Of: []string{"contact:" + silva}, Reason: "a letter of 3 March"})
 	must(t, err)
 	eventually(t, func() error {
 		receipt, err := master.api.PersonReceipt(ctx, done.Erasures[0])

@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // A password that was set at head office lets somebody in at a branch. Signed out at head
@@ -20,7 +21,7 @@ func TestSignIn_AcrossNodes(t *testing.T) { inVirtualTime(t, testSignInAcrossNod
 func testSignInAcrossNodes(t *testing.T) {
 	hq, lisbon := newPair(t)
 	ctx := t.Context()
-	made, err := hq.api.Create(ctx, "user", httpapi.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
+	made, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
 	must(t, err)
 	must(t, hq.api.SetPassword(ctx, made.Item.ID, "gravel umbrella sonata"))
 
@@ -36,10 +37,10 @@ func testSignInAcrossNodes(t *testing.T) {
 		must(t, resp.Body.Close())
 		return resp.StatusCode
 	}
-	after, err := hq.api.Create(ctx, "user", httpapi.Fields{"name": "Rui", "email": "rui@example.com"}, 0)
+	after, err := hq.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)
 	must(t, err)
 	eventually(t, func() error { // the branch knows of what came after the password
-		_, _, err := lisbon.api.Get(ctx, "user", after.Item.ID, httpapi.Asked{})
+		_, _, err := lisbon.api.Get(ctx, "user", after.Item.ID, client.Asked{})
 		return err
 	})
 	if got := status("POST", "/api/v1/session", `{"email":"ana@example.com","password":"gravel umbrella sonata"}`); got != http.StatusCreated {
@@ -47,7 +48,7 @@ func testSignInAcrossNodes(t *testing.T) {
 	}
 	token, err := lisbon.api.GiveToken(ctx, "user", made.Item.ID)
 	must(t, err)
-	byToken := httpapi.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
+	byToken := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
 	if _, err := byToken.Schema(ctx); err != nil || status("GET", "/api/v1/session", "") != http.StatusOK {
 		t.Fatalf("before the sign-out: %v", err)
 	}
@@ -79,15 +80,15 @@ func testSignInAddressOfBefore(t *testing.T) {
 	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, quiet)
 	must(t, err)
 	hq, ctx := run(t, s), t.Context()
-	ana := httpapi.Fields{"name": "Ana", "email": "ana@example.com"}
-	var left httpapi.Edited
+	ana := api.Fields{"name": "Ana", "email": "ana@example.com"}
+	var left client.Edited
 	eventually(t, func() (err error) { left, err = hq.api.Create(ctx, "user", ana, 0); return err })
 	token, err := hq.api.GiveToken(ctx, "user", left.Item.ID)
 	must(t, err)
-	old := &httpapi.Client{BaseURL: hq.api.BaseURL, Token: token.Token}
+	old := &client.Client{BaseURL: hq.api.BaseURL, Token: token.Token}
 	_, err = old.Schema(ctx)
 	must(t, err)
-	_, err = hq.api.Patch(ctx, "user", left.Item.ID, "", httpapi.Fields{"email": "ana.reis@example.com"}, 0)
+	_, err = hq.api.Patch(ctx, "user", left.Item.ID, "", api.Fields{"email": "ana.reis@example.com"}, 0)
 	must(t, err)
 	come, err := hq.api.Create(ctx, "user", ana, 0)
 	must(t, err)

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/jobs"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -176,12 +176,12 @@ func readPulses(c io.Reader, known map[crm.NodeID]bool) ([]pulse, error) {
 }
 
 // vitals says how this node is.
-func (n *Node) vitals(ctx context.Context) (httpapi.Vitals, error) {
+func (n *Node) vitals(ctx context.Context) (api.Vitals, error) {
 	s, err := n.Status(ctx)
 	if err != nil {
-		return httpapi.Vitals{}, err
+		return api.Vitals{}, err
 	}
-	v := httpapi.Vitals{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateEnds: n.cert.Ends().UTC()}
+	v := api.Vitals{Version: s.Version, NotReady: s.NotReady, LagSeconds: s.LagSeconds, CertificateEnds: n.cert.Ends().UTC()}
 	v.Clock = n.env.Now().UTC().Truncate(time.Second)
 	v.DrainWaits = n.orders.waitsFor()
 	if r := s.ReplicaStatus; r != nil {

@@ -17,6 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/keyring"
@@ -106,7 +108,7 @@ func TestVault(t *testing.T) {
 		}
 		return nil
 	})
-	_, err := branch.api.Create(ctx, "account", httpapi.Fields{"name": "Zanzibar Winery"}, 0)
+	_, err := branch.api.Create(ctx, "account", api.Fields{"name": "Zanzibar Winery"}, 0)
 	must(t, err)
 	if err := MakeVault(ctx, branch.set, quiet); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("the vault of a node that runs: %v", err)
@@ -173,14 +175,14 @@ func TestVault(t *testing.T) {
 	if err := branch.api.Status(ctx, &status); err != nil || status.Vault == "" {
 		t.Errorf("the status tells of no vault, %v", err)
 	}
-	_, err = branch.api.Create(ctx, "account", httpapi.Fields{"name": "Marrakesh Carpets"}, 0)
+	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Marrakesh Carpets"}, 0)
 	must(t, err)
 	branch.stop()
 	stolen("stopped,")
 
 	number, lock, err := VaultLock(s.Dir)
 	must(t, err)
-	nodes, _, err := master.api.Page(ctx, "node", httpapi.Query{Filter: `role == "replica"`})
+	nodes, _, err := master.api.Page(ctx, "node", client.Query{Filter: `role == "replica"`})
 	must(t, err)
 	given, err := master.api.RecoveryKey(ctx, nodes.Items[0].ID, lock.String(), "Ana rings from Lisbon")
 	must(t, err)
@@ -202,11 +204,11 @@ func TestVault(t *testing.T) {
 	}
 	must(t, OpenVault(ctx, s, quiet))
 	branch = run(t, s)
-	found, _, err := branch.api.Page(ctx, "account", httpapi.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
+	found, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
 	if err != nil || len(found.Items) != 2 {
 		t.Errorf("cut off, the branch has %d of 2 customers, %v", len(found.Items), err)
 	}
-	_, err = branch.api.Create(ctx, "account", httpapi.Fields{"name": "Timbuktu Books"}, 0)
+	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Timbuktu Books"}, 0)
 	must(t, err)
 	branch.stop()
 
@@ -219,7 +221,7 @@ func TestVault(t *testing.T) {
 		t.Errorf("the recovery key opens for ever: %v", err)
 	}
 
-	_, err = master.api.Patch(ctx, "node", nodes.Items[0].ID, "", httpapi.Fields{"status": "removed"}, httpapi.Wait(httpapi.MaxWait))
+	_, err = master.api.Patch(ctx, "node", nodes.Items[0].ID, "", api.Fields{"status": "removed"}, client.Wait(httpapi.MaxWait))
 	must(t, err)
 	if err := AskVault(ctx, s, quiet); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("a node that was removed: %v", err)

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 // writeWebCert writes a certificate for 127.0.0.1 that vouches for itself, as web.crt and web.key.
@@ -47,7 +47,7 @@ func TestWeb(t *testing.T) {
 	must(t, err)
 	n := run(t, s)
 	status := func(roots *x509.CertPool, highest uint16) error {
-		api := &httpapi.Client{BaseURL: "https://" + n.HTTPAddr(), Token: n.api.Token, HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
+		api := &client.Client{BaseURL: "https://" + n.HTTPAddr(), Token: n.api.Token, HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "crm.example", MaxVersion: highest}}}}
 		var out Status
 		return api.Status(t.Context(), &out)

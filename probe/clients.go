@@ -15,24 +15,9 @@ import (
 // beaconWindow is how many round trips of the browsers at a location are summed up.
 const beaconWindow = 200
 
-// A Train is what a client has measured to a node in [Echoes] requests.
-type Train struct {
-	Node   uint32    `json:"node"`
-	Millis []float64 `json:"rtt_ms"` // of those that were answered
-}
-
-// NewTrain returns the Train of round trips to a node.
-func NewTrain(node uint32, rtts []time.Duration) Train {
-	t := Train{Node: node}
-	for _, d := range rtts {
-		t.Millis = append(t.Millis, float64(max(1, d.Microseconds()))/1000)
-	}
-	return t
-}
-
 func durations(millis []float64) (out []time.Duration, err error) {
-	if len(millis) > Echoes || slices.ContainsFunc(millis, func(ms float64) bool { return !(ms > 0 && ms <= 60_000) }) {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "rtt_ms", Message: fmt.Sprintf("want at most %d round trips in milliseconds, above 0 and up to 60000", Echoes)}
+	if len(millis) > wan.Echoes || slices.ContainsFunc(millis, func(ms float64) bool { return !(ms > 0 && ms <= 60_000) }) {
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "rtt_ms", Message: fmt.Sprintf("want at most %d round trips in milliseconds, above 0 and up to 60000", wan.Echoes)}
 	}
 	for _, ms := range millis {
 		out = append(out, time.Duration(ms*float64(time.Millisecond)))
@@ -69,7 +54,7 @@ func (p *Prober) Beacon(ctx context.Context, site, address string, millis []floa
 
 // Record takes what an admin has measured from a location to nodes, all or nothing. The error is of code invalid for
 // what cannot have been measured, and not_found at a replica.
-func (p *Prober) Record(ctx context.Context, from string, trains []Train) error {
+func (p *Prober) Record(ctx context.Context, from string, trains []wan.Train) error {
 	const op = "record round trips"
 	dir, err := p.atMaster(ctx, op)
 	if err != nil {
@@ -89,7 +74,7 @@ func (p *Prober) Record(ctx context.Context, from string, trains []Train) error 
 	}
 	p.change(func(s *state) {
 		for _, node := range slices.Sorted(maps.Keys(rtts)) {
-			s.remember(p.cfg.Node, *s.note(line{from, node, wan.HTTP}, Echoes, rtts[node], p.cfg.Now()))
+			s.remember(p.cfg.Node, *s.note(line{from, node, wan.HTTP}, wan.Echoes, rtts[node], p.cfg.Now()))
 		}
 	})
 	return p.publish(ctx)

@@ -10,6 +10,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/wan"
 )
 
 // What a caller asks for, one byte each.
@@ -18,9 +20,6 @@ const (
 	askSample   = 's' // sampleBytes bytes, and the end of the connection
 	askExchange = 'x' // a message for the message that follows
 )
-
-// Echoes is the length of a probe's train: the fewest of which the 95th percentile is not the slowest.
-const Echoes = 20
 
 const (
 	spacing     = 50 * time.Millisecond // between the echoes of a train, which do not wait for each other
@@ -50,7 +49,7 @@ func (p *Prober) call(ctx context.Context, addr string, fn func(net.Conn) error)
 func (p *Prober) Answer(ctx context.Context, c net.Conn, from uint32) error {
 	err := c.SetDeadline(time.Now().Add(callTime))
 	r := bufio.NewReader(c)
-	for n := 0; n <= Echoes && err == nil; n++ {
+	for n := 0; n <= wan.Echoes && err == nil; n++ {
 		var ask byte
 		switch ask, err = r.ReadByte(); {
 		case err == io.EOF:
@@ -72,7 +71,7 @@ func (p *Prober) Answer(ctx context.Context, c net.Conn, from uint32) error {
 
 // train calls send for each echo at its time, until ctx ends.
 func train(ctx context.Context, send func(i int)) {
-	for i := range Echoes {
+	for i := range wan.Echoes {
 		select {
 		case <-ctx.Done():
 			return
@@ -91,7 +90,7 @@ func echoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err error) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	defer cancel()
-	sent := make(chan time.Time, Echoes)
+	sent := make(chan time.Time, wan.Echoes)
 	sending.Go(func() {
 		defer close(sent)
 		train(ctx, func(int) {
@@ -110,8 +109,8 @@ func echoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err error) {
 
 // pings returns the round trips of a train of packets that were answered, and the error of the first that was not.
 func pings(ctx context.Context, ping func() (time.Duration, error)) (rtts []time.Duration, err error) {
-	var took [Echoes]time.Duration
-	var errs [Echoes]error
+	var took [wan.Echoes]time.Duration
+	var errs [wan.Echoes]error
 	var waiting sync.WaitGroup
 	train(ctx, func(i int) { waiting.Go(func() { took[i], errs[i] = ping() }) })
 	waiting.Wait()

@@ -258,7 +258,7 @@ func TestPings_LostOnesAreNoRoundTrips(t *testing.T) {
 			}
 			return time.Second, nil
 		})
-		if l := new(state).note(line{}, Echoes, rtts, time.Now()); l.Loss != 0.25 || l.Min != 1000 {
+		if l := new(state).note(line{}, wan.Echoes, rtts, time.Now()); l.Loss != 0.25 || l.Min != 1000 {
 			t.Errorf("%+v", l)
 		}
 	})

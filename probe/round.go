@@ -122,7 +122,7 @@ func (p *Prober) measure(ctx context.Context, on line, peer Peer) error {
 	}
 	p.observe(peer.Location, on.source, rtts)
 	p.change(func(s *state) {
-		l := s.note(on, Echoes, rtts, p.cfg.Now())
+		l := s.note(on, wan.Echoes, rtts, p.cfg.Now())
 		if len(rtts) == 0 && err != nil {
 			l.Error = err.Error()[:min(maxError, len(err.Error()))]
 		}

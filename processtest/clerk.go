@@ -10,8 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // contactsEach is how many contacts a clerk's edits go to in turn.
@@ -32,7 +33,7 @@ const contactsEach = 8
 type Clerk struct {
 	tally    *Tally
 	post     *Post
-	client   *httpapi.Client
+	client   *client.Client
 	account  string
 	contacts []string
 	life     int // in which the clerk last looked
@@ -44,15 +45,15 @@ type Clerk struct {
 }
 
 // hire makes the clerk's account and contacts.
-func hire(ctx context.Context, at *Post, client *httpapi.Client, name, territory string) (*Clerk, error) {
-	c := &Clerk{tally: NewTally(name, contactsEach), post: at, client: client, account: newID(), life: at.Life()}
+func hire(ctx context.Context, at *Post, conn *client.Client, name, territory string) (*Clerk, error) {
+	c := &Clerk{tally: NewTally(name, contactsEach), post: at, client: conn, account: newID(), life: at.Life()}
 	ops := []crm.OpText{{Op: "create", Entity: "account", Record: c.account, Fields: raw("name", name, "territory", territory)}}
 	for i := range contactsEach {
 		id := newID()
 		c.contacts = append(c.contacts, id)
 		ops = append(ops, crm.OpText{Op: "create", Entity: "contact", Record: id, Fields: raw("last_name", fmt.Sprintf("%s %d", name, i), "account", c.account)})
 	}
-	_, err := client.Mutate(ctx, httpapi.MutationText{Intent: "clerk.hire", Ops: ops}, httpapi.Wait(20*time.Second))
+	_, err := conn.Mutate(ctx, api.MutationText{Intent: "clerk.hire", Ops: ops}, client.Wait(20*time.Second))
 	return c, err
 }
 
@@ -116,10 +117,10 @@ func (c *Clerk) next(ctx context.Context) error {
 }
 
 // edit is the next edit.
-func (c *Clerk) edit() httpapi.MutationText {
+func (c *Clerk) edit() api.MutationText {
 	n, weight := c.tally.Next()
 	contact := c.contacts[c.tally.Contact(n)]
-	m := httpapi.MutationText{Intent: "clerk.edit", Ops: []crm.OpText{
+	m := api.MutationText{Intent: "clerk.edit", Ops: []crm.OpText{
 		{Op: "patch", Entity: "contact", Record: contact, Fields: raw("department", strconv.FormatInt(n, 10))},
 		{Op: "counter-add", Entity: "contact", Record: contact, Fields: raw("points", weight)},
 	}}
@@ -131,7 +132,7 @@ func (c *Clerk) edit() httpapi.MutationText {
 
 // readBack compares what a branch shows at once with the edit: users see their
 // own edits. A master may answer from a state before it.
-func (c *Clerk) readBack(done httpapi.Mutated) {
+func (c *Clerk) readBack(done client.Mutated) {
 	if c.post.Master || len(done.Items) == 0 || done.Items[0] == nil {
 		return
 	}
@@ -190,9 +191,9 @@ func (c *Clerk) saw(format string, args ...any) {
 // marks reads the clerk's contacts at the post, with everything that was taken
 // there.
 func (c *Clerk) marks(ctx context.Context) ([]Mark, error) {
-	var asked httpapi.Asked
+	var asked client.Asked
 	if c.post.Master {
-		fence, err := c.client.Mutate(ctx, httpapi.MutationText{Intent: "clerk.fence", Ops: []crm.OpText{
+		fence, err := c.client.Mutate(ctx, api.MutationText{Intent: "clerk.fence", Ops: []crm.OpText{
 			{Op: "counter-add", Entity: "contact", Record: c.contacts[0], Fields: raw("points", 0)}}}, 0)
 		if err != nil {
 			return nil, err
@@ -203,9 +204,9 @@ func (c *Clerk) marks(ctx context.Context) ([]Mark, error) {
 }
 
 // marksAt reads the contacts of an account, in the order given.
-func marksAt(ctx context.Context, client *httpapi.Client, account string, contacts []string, asked httpapi.Asked) ([]Mark, error) {
+func marksAt(ctx context.Context, conn *client.Client, account string, contacts []string, asked client.Asked) ([]Mark, error) {
 	asked.Fields = []string{"points", "department"}
-	p, _, err := client.Page(ctx, "contact", httpapi.Query{Asked: asked, Filter: fmt.Sprintf("account == %q", account), Limit: 2 * contactsEach})
+	p, _, err := conn.Page(ctx, "contact", client.Query{Asked: asked, Filter: fmt.Sprintf("account == %q", account), Limit: 2 * contactsEach})
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +225,7 @@ func marksAt(ctx context.Context, client *httpapi.Client, account string, contac
 }
 
 // markOf reads a contact. A field that was never set is null or not there.
-func markOf(it httpapi.Item) (m Mark, err error) {
+func markOf(it api.Item) (m Mark, err error) {
 	var last *string
 	for name, into := range map[string]any{"points": &m.Sum, "department": &last} {
 		if v, ok := it.Fields[name]; ok {

@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // badClock builds the binary with a clock that is wrong by what stands in the
@@ -77,9 +78,9 @@ func TestBadClocks(t *testing.T) {
 	fast, slow := c.replica(t, "r-lisbon"), c.replica(t, "r-madrid")
 	records := map[string][2]*Process{"the fast clock first": {fast, slow}, "the slow clock first": {slow, fast}}
 	contacts := map[string]string{}
-	w := newWriter(ctx, t, fast, "branch", httpapi.Wait(20*time.Second))
+	w := newWriter(ctx, t, fast, "branch", client.Wait(20*time.Second))
 	for name := range records {
-		made, err := w.client.Create(ctx, "contact", httpapi.Fields{"last_name": name, "account": w.account}, httpapi.Wait(20*time.Second))
+		made, err := w.client.Create(ctx, "contact", api.Fields{"last_name": name, "account": w.account}, client.Wait(20*time.Second))
 		must(t, err)
 		contacts[name] = made.Item.ID
 	}
@@ -93,9 +94,9 @@ func TestBadClocks(t *testing.T) {
 	must(t, c.Masters[0].Kill())
 	for i, title := range []string{"earlier", "later"} {
 		for name, order := range records {
-			client, err := order[i].Client()
+			conn, err := order[i].Client()
 			must(t, err)
-			_, err = client.Patch(ctx, "contact", contacts[name], "", httpapi.Fields{"title": title}, 0)
+			_, err = conn.Patch(ctx, "contact", contacts[name], "", api.Fields{"title": title}, 0)
 			must(t, err)
 		}
 		written := time.Now()
@@ -107,16 +108,16 @@ func TestBadClocks(t *testing.T) {
 	must(t, c.Masters[0].AwaitReady(ctx))
 
 	for _, p := range c.Replicas {
-		client, err := p.Client()
+		conn, err := p.Client()
 		must(t, err)
 		must(t, Await(ctx, p.Name+" to have its edits decided", func() (bool, error) {
-			out, err := client.Outbox(ctx)
+			out, err := conn.Outbox(ctx)
 			return err == nil && len(out) == 0, err
 		}))
 		var s struct {
 			Offset float64 `json:"offset_ms"`
 		}
-		must(t, client.Status(ctx, &s))
+		must(t, conn.Status(ctx, &s))
 		ahead := time.Duration(s.Offset * float64(time.Millisecond))
 		if wrong := ahead + off[p.Name]; wrong.Abs() > time.Second {
 			t.Errorf("%s says that the master's clock is ahead by %v, its own is ahead by %v", p.Name, ahead, off[p.Name])
@@ -124,16 +125,16 @@ func TestBadClocks(t *testing.T) {
 	}
 	head := headOf(ctx, t, c)
 	for _, p := range append(c.Masters, c.Replicas...) {
-		client, err := p.Client()
+		conn, err := p.Client()
 		must(t, err)
-		must(t, awaitRev(ctx, client, head))
+		must(t, awaitRev(ctx, conn, head))
 		for name, id := range contacts {
-			it, _, err := client.Get(ctx, "contact", id, httpapi.Asked{})
+			it, _, err := conn.Get(ctx, "contact", id, client.Asked{})
 			must(t, err)
 			if got := string(it.Fields["title"]); got != `"later"` {
 				t.Errorf("%s, %s: the title is %s, not what was written later", p.Name, name, got)
 			}
-			kept, err := client.Attention(ctx, httpapi.Watch{Record: id})
+			kept, err := conn.Attention(ctx, client.Watch{Record: id})
 			must(t, err)
 			if len(kept.Items) != 1 || string(kept.Items[0].Lost.Value) != `"earlier"` {
 				t.Errorf("%s, %s: the earlier title is not kept as one conflict: %+v", p.Name, name, kept.Items)
@@ -157,11 +158,11 @@ func (c *Cluster) replica(t *testing.T, name string) *Process {
 
 func awaitContacts(ctx context.Context, t *testing.T, p *Process, contacts map[string]string) {
 	t.Helper()
-	client, err := p.Client()
+	conn, err := p.Client()
 	must(t, err)
 	for name, id := range contacts {
 		must(t, Await(ctx, p.Name+" to hold the contact of "+name, func() (bool, error) {
-			_, _, err := client.Get(ctx, "contact", id, httpapi.Asked{})
+			_, _, err := conn.Get(ctx, "contact", id, client.Asked{})
 			return err == nil, err
 		}))
 	}

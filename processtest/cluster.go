@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 // A Cluster is masters and replicas as processes.
@@ -142,11 +142,11 @@ func (c *Cluster) addSite(ctx context.Context, site string, territories []string
 		return err
 	}
 	for _, t := range territories {
-		client, err := first.Client()
+		conn, err := first.Client()
 		if err != nil {
 			return err
 		}
-		known, _, err := client.Page(ctx, "territory", httpapi.Query{Filter: fmt.Sprintf("code == %q", t)})
+		known, _, err := conn.Page(ctx, "territory", client.Query{Filter: fmt.Sprintf("code == %q", t)})
 		if err != nil {
 			return err
 		}

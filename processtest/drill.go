@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -235,7 +235,7 @@ func (r *Reader) readAt(ctx context.Context, c *Clerk) {
 		if err != nil {
 			return
 		}
-		marks, err := marksAt(ctx, c.client, c.account, c.contacts, httpapi.Asked{})
+		marks, err := marksAt(ctx, c.client, c.account, c.contacts, client.Asked{})
 		if ctx.Err() != nil {
 			return
 		}

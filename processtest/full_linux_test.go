@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // mountSmall mounts a tmpfs of so many bytes.
@@ -66,14 +67,14 @@ func TestFullDisk_Replica(t *testing.T) {
 		t.Fatalf("a clerk at a full disk is told %v", err)
 	}
 	acked := w.count()
-	if _, _, err := w.client.Get(ctx, "contact", w.contact, httpapi.Asked{}); err != nil {
+	if _, _, err := w.client.Get(ctx, "contact", w.contact, client.Asked{}); err != nil {
 		t.Errorf("a read at a full disk: %v", err)
 	}
 	// What others edit meanwhile reaches the branch when it has room.
 	head, err := c.Masters[0].Client()
 	must(t, err)
 	for range 100 {
-		_, err := head.Create(ctx, "account", httpapi.Fields{"name": "from head office", "territory": "iberia"}, 0)
+		_, err := head.Create(ctx, "account", api.Fields{"name": "from head office", "territory": "iberia"}, 0)
 		must(t, err)
 	}
 	if err := w.edits(ctx, 10_000, "still full"); !errors.As(err, &full) || full.Code != crm.CodeDiskFull {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/faultnet"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // badGossip is a line that loses, reorders and doubles datagrams.
@@ -60,7 +60,7 @@ func TestGossip_BadLine(t *testing.T) {
 		return at, nil
 	})
 	master, branch := c.Masters[0], c.Replicas[0]
-	w := newWriter(ctx, t, branch, "branch", httpapi.Wait(20*time.Second))
+	w := newWriter(ctx, t, branch, "branch", client.Wait(20*time.Second))
 	for _, p := range []*Process{master, c.Replicas[0], c.Replicas[1]} {
 		awaitAlive(ctx, t, p, 3)
 	}

@@ -16,8 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -32,11 +33,11 @@ var (
 type writer struct {
 	paced atomic.Bool // it pauses after every edit
 
-	client  *httpapi.Client
+	client  *client.Client
 	name    string
 	account string
 	contact string
-	wait    httpapi.Wait
+	wait    client.Wait
 
 	mu    sync.Mutex
 	acked map[string]bool
@@ -73,9 +74,9 @@ func (w *writer) pause(ctx context.Context) {
 // noteIntent is what a writer's edits are for.
 const noteIntent = "test.note"
 
-func (w *writer) edit(key string) httpapi.MutationText {
+func (w *writer) edit(key string) api.MutationText {
 	raw := func(v any) json.RawMessage { b, _ := json.Marshal(v); return b }
-	return httpapi.MutationText{Intent: noteIntent, Ops: []crm.OpText{
+	return api.MutationText{Intent: noteIntent, Ops: []crm.OpText{
 		{Op: "create", Entity: "activity", Fields: map[string]json.RawMessage{
 			"external_id": raw(key), "kind": raw("note"), "subject": raw("written by " + w.name), "at": raw("2026-11-21T09:00:00Z"), "account": raw(w.account)}},
 		{Op: "counter-add", Entity: "contact", Record: w.contact, Fields: map[string]json.RawMessage{"points": raw(1)}},
@@ -95,17 +96,17 @@ func newCluster(t *testing.T, masters int) (context.Context, *Cluster) {
 	return ctx, startCluster(ctx, t, t.TempDir(), masters, map[string][]string{"lisbon": {"iberia"}})
 }
 
-func newWriter(ctx context.Context, t *testing.T, at *Process, name string, wait httpapi.Wait) *writer {
+func newWriter(ctx context.Context, t *testing.T, at *Process, name string, wait client.Wait) *writer {
 	t.Helper()
 	c, err := at.Client()
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := c.Create(ctx, "account", httpapi.Fields{"name": name, "territory": "iberia"}, httpapi.Wait(20*time.Second))
+	a, err := c.Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, client.Wait(20*time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := c.Create(ctx, "contact", httpapi.Fields{"last_name": name, "account": a.Item.ID}, httpapi.Wait(20*time.Second))
+	p, err := c.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, client.Wait(20*time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +142,7 @@ func TestKill_Replica(t *testing.T) {
 // TestKill_Leader kills the leading master while a branch's edits go through.
 func TestKill_Leader(t *testing.T) {
 	ctx, c := newCluster(t, 3)
-	w := newWriter(ctx, t, c.Replicas[0], "through", httpapi.Wait(30*time.Second))
+	w := newWriter(ctx, t, c.Replicas[0], "through", client.Wait(30*time.Second))
 	loop, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { w.run(loop, "clerk") })
@@ -216,18 +217,18 @@ func headOf(ctx context.Context, t *testing.T, c *Cluster) (head crm.Rev) {
 	return head
 }
 
-func awaitRev(ctx context.Context, client *httpapi.Client, head crm.Rev) error {
+func awaitRev(ctx context.Context, conn *client.Client, head crm.Rev) error {
 	return Await(ctx, "the head", func() (bool, error) {
 		var s struct{ Head, Cursor crm.Rev }
-		err := client.Status(ctx, &s)
+		err := conn.Status(ctx, &s)
 		return err == nil && max(s.Cursor, s.Head) >= head && (s.Cursor == 0 || s.Cursor >= head), err
 	})
 }
 
-func checkNode(ctx context.Context, t *testing.T, name string, client *httpapi.Client, w *writer) {
+func checkNode(ctx context.Context, t *testing.T, name string, conn *client.Client, w *writer) {
 	t.Helper()
 	found := map[string]int{}
-	for item, err := range client.List(ctx, "activity", httpapi.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
+	for item, err := range conn.List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
 		must(t, err)
 		var key string
 		must(t, json.Unmarshal(item.Fields["external_id"], &key))
@@ -238,14 +239,14 @@ func checkNode(ctx context.Context, t *testing.T, name string, client *httpapi.C
 			t.Errorf("%s: acknowledged edit %s is there %d times", name, key, found[key])
 		}
 	}
-	contact, _, err := client.Get(ctx, "contact", w.contact, httpapi.Asked{})
+	contact, _, err := conn.Get(ctx, "contact", w.contact, client.Asked{})
 	must(t, err)
 	points, err := strconv.Atoi(string(contact.Fields["points"]))
 	must(t, err)
 	if points != len(found) {
 		t.Errorf("%s: %d activities, but the counter says %d: an edit took effect twice or in part", name, len(found), points)
 	}
-	findings, err := client.Check(ctx)
+	findings, err := conn.Check(ctx)
 	must(t, err)
 	for _, f := range findings {
 		t.Errorf("%s: check: %s %s: %s", name, f.Kind, f.Item, f.Message)

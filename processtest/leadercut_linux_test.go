@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/master"
 )
 
@@ -148,11 +148,11 @@ func readAtLeader(ctx context.Context, t *testing.T, masters []*Process, contact
 }
 
 // read reads once. Who is cut off may answer that there is no leader.
-func (r *leaderReads) read(ctx context.Context, name string, client *httpapi.Client, contact string) {
+func (r *leaderReads) read(ctx context.Context, name string, conn *client.Client, contact string) {
 	r.mu.Lock()
 	least := r.highest
 	r.mu.Unlock()
-	it, _, err := client.Get(ctx, "contact", contact, httpapi.Asked{Demand: crm.Demand{Level: crm.Leader}})
+	it, _, err := conn.Get(ctx, "contact", contact, client.Asked{Demand: crm.Demand{Level: crm.Leader}})
 	if err != nil {
 		return
 	}

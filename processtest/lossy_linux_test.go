@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/lossyfs"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -45,10 +45,10 @@ func TestPowerCut_Replica(t *testing.T) {
 // decisions: what it decided and told is there.
 func TestPowerCut_Master(t *testing.T) {
 	t.Parallel()
-	powerCut(t, httpapi.Wait(20*time.Second), func(c *Cluster) *Process { return c.Masters[0] })
+	powerCut(t, client.Wait(20*time.Second), func(c *Cluster) *Process { return c.Masters[0] })
 }
 
-func powerCut(t *testing.T, wait httpapi.Wait, victim func(*Cluster) *Process) {
+func powerCut(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) {
 	l := newLossy(t, wait, victim)
 	l.write(4)
 	for n := range *powerCuts {
@@ -146,7 +146,7 @@ func TestStalledSync_Replica(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- l.edits(l.ctx, 1, "stalled") }()
 	for range 50 {
-		_, _, err := l.client.Get(l.ctx, "contact", l.contact, httpapi.Asked{})
+		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.Asked{})
 		must(t, err)
 		select {
 		case err := <-done:
@@ -164,7 +164,7 @@ func TestStalledSync_Replica(t *testing.T) {
 // missing lists the acknowledged edits that the node does not show.
 func (w *writer) missing(ctx context.Context) (keys []string, err error) {
 	shown := map[string]bool{}
-	for item, err := range w.client.List(ctx, "activity", httpapi.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
+	for item, err := range w.client.List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
 		if err != nil {
 			return nil, err
 		}
@@ -189,7 +189,7 @@ type lossy struct {
 	stop    func() // of the clerks; returns when they have ended
 }
 
-func newLossy(t *testing.T, wait httpapi.Wait, victim func(*Cluster) *Process) *lossy {
+func newLossy(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) *lossy {
 	t.Helper()
 	l := &lossy{stop: func() {}}
 	var dir string
@@ -272,7 +272,7 @@ func TestFailedSync_OfPagesOrHead(t *testing.T) {
 		if err := l.edits(l.ctx, 1, "failed"); crm.CodeOf(err) != want {
 			t.Errorf("with fsync %d failing the clerk is told %v, want %s", spare, err, want)
 		}
-		_, _, err := l.client.Get(l.ctx, "contact", l.contact, httpapi.Asked{})
+		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.Asked{})
 		must(t, err)
 		must(t, l.edits(l.ctx, 1, "after"))
 		l.cutAndCount(t, l.count()+spare)

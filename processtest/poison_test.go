@@ -13,8 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // A poisonous edit gives a record one of these names. In the binary of
@@ -108,7 +109,7 @@ func TestPoison(t *testing.T) {
 	must(t, err)
 	branch, err := c.Replicas[0].Client()
 	must(t, err)
-	_, err = branch.Create(ctx, "account", httpapi.Fields{"name": "before", "territory": "iberia"}, httpapi.Wait(20*time.Second))
+	_, err = branch.Create(ctx, "account", api.Fields{"name": "before", "territory": "iberia"}, client.Wait(20*time.Second))
 	must(t, err)
 	for _, p := range c.Masters {
 		must(t, p.Kill())
@@ -118,7 +119,7 @@ func TestPoison(t *testing.T) {
 		if poisonous[i] != "" {
 			name = poisonous[i]
 		}
-		_, err := branch.Create(ctx, "account", httpapi.Fields{"name": name, "territory": "iberia"}, 0)
+		_, err := branch.Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, 0)
 		must(t, err)
 	}
 	for _, p := range c.Masters {
@@ -165,10 +166,10 @@ func TestPoison(t *testing.T) {
 
 // wantPoison wants every edit but the poisonous ones at a node, and of those one
 // rejection each.
-func wantPoison(ctx context.Context, t *testing.T, at *httpapi.Client, edits, poison int) {
+func wantPoison(ctx context.Context, t *testing.T, at *client.Client, edits, poison int) {
 	t.Helper()
 	found := 0
-	for item, err := range at.List(ctx, "account", httpapi.Query{Limit: 1000}) {
+	for item, err := range at.List(ctx, "account", client.Query{Limit: 1000}) {
 		must(t, err)
 		var name string
 		must(t, json.Unmarshal(item.Fields["name"], &name))
@@ -182,7 +183,7 @@ func wantPoison(ctx context.Context, t *testing.T, at *httpapi.Client, edits, po
 	if found != edits-poison {
 		t.Errorf("%d accounts, want %d", found, edits-poison)
 	}
-	list, err := at.Attention(ctx, httpapi.Watch{})
+	list, err := at.Attention(ctx, client.Watch{})
 	must(t, err)
 	if len(list.Items) != poison {
 		t.Errorf("%d entries on the attention list, want %d", len(list.Items), poison)

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 // A Post is a node where clerks work and that is killed again and again. Its
@@ -86,7 +86,7 @@ func (p *Post) Life() int {
 }
 
 // clients returns a client that keeps a connection for each of n users.
-func (p *Process) clients(n int) (*httpapi.Client, error) {
+func (p *Process) clients(n int) (*client.Client, error) {
 	c, err := p.Client()
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -145,9 +145,9 @@ func (p *Process) hasExited() bool {
 }
 
 // Client returns a client of the node's API.
-func (p *Process) Client() (*httpapi.Client, error) {
+func (p *Process) Client() (*client.Client, error) {
 	token, err := node.ReadAdminToken(p.Dir)
-	return &httpapi.Client{BaseURL: "http://" + p.http, Token: token, HTTP: p.client}, err
+	return &client.Client{BaseURL: "http://" + p.http, Token: token, HTTP: p.client}, err
 }
 
 // Await polls until ok is true or ctx ends.

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // A Verdict is what the clerks' edits have come to.
@@ -92,12 +93,12 @@ func (r *Crash) proveOutbox(ctx context.Context, p *Post, v *Verdict) error {
 
 // announced counts the edits in (after, last] that the node made to its own record. It makes
 // them in the background, so there may be newer ones than the last that the caller has seen.
-func announced(ctx context.Context, c *httpapi.Client, n crm.NodeID, after, last crm.Seq) (int, error) {
+func announced(ctx context.Context, c *client.Client, n crm.NodeID, after, last crm.Seq) (int, error) {
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return 0, err
 	}
-	i := slices.IndexFunc(nodes, func(t httpapi.NodeText) bool { return t.Node == n })
+	i := slices.IndexFunc(nodes, func(t api.NodeText) bool { return t.Node == n })
 	if i < 0 {
 		return 0, fmt.Errorf("node %d is not in its own list", n)
 	}
@@ -120,11 +121,11 @@ func (c *Cluster) awaitTold(ctx context.Context) error {
 	return Await(ctx, "the nodes to tell of themselves", func() (bool, error) {
 		told := true
 		for _, m := range c.Masters { // also those that know of it: who is asked has something to tell
-			client, err := m.Client()
+			conn, err := m.Client()
 			if err != nil {
 				return false, err
 			}
-			own, _, err := client.Page(ctx, "node", httpapi.Query{Filter: `status == "active" && (protocol == null || role == "master" && witness == null)`})
+			own, _, err := conn.Page(ctx, "node", client.Query{Filter: `status == "active" && (protocol == null || role == "master" && witness == null)`})
 			if err != nil {
 				return false, err
 			}
@@ -151,43 +152,43 @@ func (r *Crash) head(ctx context.Context) (crm.Rev, error) {
 
 // proveNode compares what a node holds, once it is at the head.
 func (r *Crash) proveNode(ctx context.Context, p *Post, head crm.Rev, v *Verdict) error {
-	client, err := p.Client()
+	conn, err := p.Client()
 	if err != nil {
 		return err
 	}
-	client.HTTP = &http.Client{Timeout: 5 * time.Minute} // a check reads everything
+	conn.HTTP = &http.Client{Timeout: 5 * time.Minute} // a check reads everything
 	waiting, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	asked := httpapi.Asked{Demand: crm.Demand{Level: crm.Session, Session: crm.Mark{Rev: head}}}
+	asked := client.Asked{Demand: crm.Demand{Level: crm.Session, Session: crm.Mark{Rev: head}}}
 	for _, c := range r.clerks {
-		if held, err := holdsAccount(waiting, client, c.account, asked); err != nil {
+		if held, err := holdsAccount(waiting, conn, c.account, asked); err != nil {
 			return err
 		} else if !held && (p.Master || p == c.post) {
 			v.found("%s: the account of clerk %s is lost", p.Name, c.tally.Clerk)
 		} else if !held {
 			continue // of another territory
 		}
-		if err := proveClerk(ctx, client, p.Name, c, v); err != nil {
+		if err := proveClerk(ctx, conn, p.Name, c, v); err != nil {
 			return err
 		}
 	}
-	list, err := client.Attention(ctx, httpapi.Watch{Status: "all", Limit: 10})
+	list, err := conn.Attention(ctx, client.Watch{Status: "all", Limit: 10})
 	if err != nil {
 		return err
 	}
 	for _, a := range list.Items {
 		v.found("%s: an edit was not accepted plainly: %s %s: %s", p.Name, a.Kind, a.Code, a.Message)
 	}
-	findings, err := client.Check(ctx)
+	findings, err := conn.Check(ctx)
 	for _, f := range findings {
 		v.found("%s: check: %s %s: %s", p.Name, f.Kind, f.Item, f.Message)
 	}
 	return err
 }
 
-func holdsAccount(ctx context.Context, client *httpapi.Client, id string, asked httpapi.Asked) (bool, error) {
+func holdsAccount(ctx context.Context, conn *client.Client, id string, asked client.Asked) (bool, error) {
 	asked.Fields = []string{"name"}
-	_, _, err := client.Get(ctx, "account", id, asked)
+	_, _, err := conn.Get(ctx, "account", id, asked)
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		return false, nil
 	}
@@ -195,8 +196,8 @@ func holdsAccount(ctx context.Context, client *httpapi.Client, id string, asked 
 }
 
 // proveClerk compares a node with one clerk's tally.
-func proveClerk(ctx context.Context, client *httpapi.Client, node string, c *Clerk, v *Verdict) error {
-	marks, err := marksAt(ctx, client, c.account, c.contacts, httpapi.Asked{})
+func proveClerk(ctx context.Context, conn *client.Client, node string, c *Clerk, v *Verdict) error {
+	marks, err := marksAt(ctx, conn, c.account, c.contacts, client.Asked{})
 	if err != nil {
 		return err
 	}
@@ -204,8 +205,8 @@ func proveClerk(ctx context.Context, client *httpapi.Client, node string, c *Cle
 		v.found("%s: %s", node, text)
 	}
 	var keys []string
-	notes := httpapi.Query{Asked: httpapi.Asked{Fields: []string{"external_id"}}, Filter: fmt.Sprintf("account == %q", c.account), Limit: 1000}
-	for it, err := range client.List(ctx, "activity", notes) {
+	notes := client.Query{Asked: client.Asked{Fields: []string{"external_id"}}, Filter: fmt.Sprintf("account == %q", c.account), Limit: 1000}
+	for it, err := range conn.List(ctx, "activity", notes) {
 		if err != nil {
 			return err
 		}

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/faultnet"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/replica"
 )
@@ -110,7 +110,7 @@ func TestRelay_OfABranch(t *testing.T) {
 	must(t, relay.Start())
 	must(t, Await(ctx, "the relay's record", func() (bool, error) {
 		nodes, err := b.client.Nodes(ctx)
-		return slices.ContainsFunc(nodes, func(n httpapi.NodeText) bool { return n.Sync == relay.sync }), err
+		return slices.ContainsFunc(nodes, func(n api.NodeText) bool { return n.Sync == relay.sync }), err
 	}))
 	far.Reset()
 	inSession(ctx, t, b.process, relay.sync)

@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 var (
@@ -180,7 +181,7 @@ func officeEdit(ctx context.Context, t *testing.T, at *Post) (id string) {
 	t.Helper()
 	c, err := at.Client()
 	must(t, err)
-	a, err := c.Create(ctx, "account", httpapi.Fields{"name": "Nova", "territory": "iberia"}, httpapi.Wait(20*time.Second))
+	a, err := c.Create(ctx, "account", api.Fields{"name": "Nova", "territory": "iberia"}, client.Wait(20*time.Second))
 	must(t, err)
 	return a.Item.ID
 }
@@ -193,7 +194,7 @@ func losses(ctx context.Context, t *testing.T, d *Drill, id string) (n int) {
 	for _, p := range d.posts() {
 		c, err := p.Client()
 		must(t, err)
-		if _, _, err := c.Get(ctx, "account", id, httpapi.Asked{}); crm.CodeOf(err) != crm.CodeNotFound {
+		if _, _, err := c.Get(ctx, "account", id, client.Asked{}); crm.CodeOf(err) != crm.CodeNotFound {
 			t.Errorf("%s: what head office made after the backup is there, or: %v", p.Name, err)
 		}
 		listed, err := Losses(p.Process)

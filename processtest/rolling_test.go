@@ -12,8 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -22,7 +23,7 @@ import (
 // sent twice is there twice.
 type roamer struct {
 	name   string
-	client *httpapi.Client
+	client *client.Client
 	writes atomic.Int64 // acknowledged
 
 	made    map[string]bool // names of the accounts that were acknowledged: whether the change was too
@@ -42,10 +43,10 @@ func (r *roamer) work(ctx context.Context, stop <-chan struct{}) {
 		case <-pace.C:
 		}
 		name, start := fmt.Sprintf("%s %d", r.name, i), time.Now()
-		made, err := r.client.Create(ctx, "account", httpapi.Fields{"name": name}, 0)
+		made, err := r.client.Create(ctx, "account", api.Fields{"name": name}, 0)
 		if r.note(start, err) {
 			start = time.Now()
-			_, err = r.client.Patch(ctx, "account", made.Item.ID, "", httpapi.Fields{"description": "changed"}, 0)
+			_, err = r.client.Patch(ctx, "account", made.Item.ID, "", api.Fields{"description": "changed"}, 0)
 			r.made[name] = r.note(start, err)
 		}
 	}
@@ -55,7 +56,7 @@ func (r *roamer) note(start time.Time, err error) (acknowledged bool) {
 	switch r.longest = max(r.longest, time.Since(start)); {
 	case err == nil:
 		r.writes.Add(1)
-	case crm.CodeOf(err) == httpapi.CodeOutcomeUnknown:
+	case crm.CodeOf(err) == api.CodeOutcomeUnknown:
 		r.unknown++
 	default:
 		r.failed = append(r.failed, err)
@@ -64,10 +65,10 @@ func (r *roamer) note(start time.Time, err error) (acknowledged bool) {
 }
 
 // audit counts what its own node lacks of its acknowledged writes, and what is there twice.
-func (r *roamer) audit(ctx context.Context, t *testing.T, at *httpapi.Client) (lost, doubled int) {
+func (r *roamer) audit(ctx context.Context, t *testing.T, at *client.Client) (lost, doubled int) {
 	t.Helper()
 	found := map[string][]string{}
-	for it, err := range at.List(ctx, "account", httpapi.Query{Limit: 500}) {
+	for it, err := range at.List(ctx, "account", client.Query{Limit: 500}) {
 		must(t, err)
 		found[it.Text("name")] = append(found[it.Text("name")], it.Text("description"))
 	}
@@ -129,21 +130,21 @@ func (r *rollingRig) refuses(ctx context.Context, t *testing.T, command, why str
 }
 
 // level returns the admin's client of each node, when all of them show all edits.
-func (r *rollingRig) level(ctx context.Context, t *testing.T) (clients []*httpapi.Client) {
+func (r *rollingRig) level(ctx context.Context, t *testing.T) (clients []*client.Client) {
 	t.Helper()
 	for _, p := range r.nodes {
-		client, err := p.Client()
+		conn, err := p.Client()
 		must(t, err)
-		clients = append(clients, client)
+		clients = append(clients, conn)
 		must(t, Await(ctx, "an empty outbox at "+p.Name, func() (bool, error) {
 			var s node.Status
-			err := client.Status(ctx, &s)
+			err := conn.Status(ctx, &s)
 			return err == nil && (s.ReplicaStatus == nil || s.Outbox.Entries == 0), err
 		}))
 	}
-	for _, client := range clients {
-		must(t, Await(ctx, "the leader's state at "+client.BaseURL, func() (bool, error) {
-			_, _, err := client.Page(ctx, "node", httpapi.Query{Asked: httpapi.Asked{Demand: crm.Demand{Level: crm.Leader}}})
+	for _, conn := range clients {
+		must(t, Await(ctx, "the leader's state at "+conn.BaseURL, func() (bool, error) {
+			_, _, err := conn.Page(ctx, "node", client.Query{Asked: client.Asked{Demand: crm.Demand{Level: crm.Leader}}})
 			return err == nil, err
 		}))
 	}
@@ -156,12 +157,12 @@ func (r *rollingRig) load(ctx context.Context, t *testing.T) (roamers []*roamer,
 	token := r.do(ctx, t, "connector add shop --role admin")
 	stopped := make(chan struct{})
 	var working sync.WaitGroup
-	for i, client := range r.level(ctx, t) {
-		m := &roamer{name: r.nodes[i].Name, client: client, made: map[string]bool{}}
+	for i, conn := range r.level(ctx, t) {
+		m := &roamer{name: r.nodes[i].Name, client: conn, made: map[string]bool{}}
 		if i < len(r.nodes)-1 {
-			client.Token = token
+			conn.Token = token
 		}
-		client.Failover = &httpapi.Failover{Refresh: time.Second, Patience: 2 * time.Minute, Moved: func(string) { m.moves++ }}
+		conn.Failover = &client.Failover{Refresh: time.Second, Patience: 2 * time.Minute, Moved: func(string) { m.moves++ }}
 		roamers = append(roamers, m)
 		working.Go(func() { m.work(ctx, stopped) })
 	}

@@ -15,10 +15,10 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/keyring"
 	"github.com/tradepost-crm/tradepost/leak"
 	"github.com/tradepost-crm/tradepost/seal"
@@ -120,11 +120,11 @@ func forget(ctx context.Context, t *testing.T, c *Cluster, her somebody, off *Pr
 	must(t, err)
 	client, err := c.Masters[0].Client()
 	must(t, err)
-	done, err := client.ErasePerson(ctx, httpapi.Forgetting{Of: []string{"contact:" + her.id}, Reason: "a letter of 3 March"})
+	done, err := client.ErasePerson(ctx, api.Forgetting{Of: []string{"contact:" + her.id}, Reason: "a letter of 3 March"})
 	must(t, err)
-	receipt := func(ok func(httpapi.PersonReceipt) bool) {
+	receipt := func(ok func(api.PersonReceipt) bool) {
 		t.Helper()
-		var r httpapi.PersonReceipt
+		var r api.PersonReceipt
 		must(t, Await(ctx, "the receipt", func() (bool, error) {
 			r, err = client.PersonReceipt(ctx, done.Erasures[0])
 			return err == nil && ok(r), errors.Join(err, errors.New(r.Text()))
@@ -136,9 +136,9 @@ func forget(ctx context.Context, t *testing.T, c *Cluster, her somebody, off *Pr
 		t.Logf("receipt        complete: %v; %s", r.Complete, strings.Join(nodes, ", "))
 	}
 	// The masters forget last: what the node that is off brings along passes through their log.
-	receipt(func(r httpapi.PersonReceipt) bool { return r.Pending == 1+len(c.Masters) && !r.Complete })
+	receipt(func(r api.PersonReceipt) bool { return r.Pending == 1+len(c.Masters) && !r.Complete })
 	must(t, off.Start())
-	receipt(func(r httpapi.PersonReceipt) bool { return r.Complete && len(r.Nodes) == 5 })
+	receipt(func(r api.PersonReceipt) bool { return r.Complete && len(r.Nodes) == 5 })
 }
 
 const nationalID crm.FieldID = 42
@@ -187,12 +187,12 @@ func (d *desk) work(p *Process) {
 	}))
 	for range customers {
 		name := fmt.Sprintf("Vasconcelos %04d", len(d.people))
-		a, err := c.Create(ctx, "account", httpapi.Fields{"name": name, "tax_id": d.secret("PT ### ### ###"), "bank_account": d.account()}, 0)
+		a, err := c.Create(ctx, "account", api.Fields{"name": name, "tax_id": d.secret("PT ### ### ###"), "bank_account": d.account()}, 0)
 		must(t, err)
-		her, err := c.Create(ctx, "contact", httpapi.Fields{"last_name": name, "account": a.Item.ID, "national_id": d.secret("######## # ZX#")}, 0)
+		her, err := c.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID, "national_id": d.secret("######## # ZX#")}, 0)
 		must(t, err)
 		number := d.secret("######## # ZY#")
-		_, err = c.Patch(ctx, "contact", her.Item.ID, "", httpapi.Fields{"national_id": number}, 0)
+		_, err = c.Patch(ctx, "contact", her.Item.ID, "", api.Fields{"national_id": number}, 0)
 		must(t, err)
 		d.people = append(d.people, somebody{her.Item.ID, name, number})
 	}
@@ -200,12 +200,12 @@ func (d *desk) work(p *Process) {
 	if text, err := c.Reveal(ctx, "contact", her.id, "national_id", reason); text != her.number {
 		t.Errorf("%s reveals %q, %v", p.Name, text, err)
 	}
-	found, _, err := c.Page(ctx, "contact", httpapi.Query{Filter: fmt.Sprintf("national_id == %q", her.number)})
+	found, _, err := c.Page(ctx, "contact", client.Query{Filter: fmt.Sprintf("national_id == %q", her.number)})
 	if err != nil || len(found.Items) != 1 || found.Items[0].ID != her.id {
 		t.Errorf("%s finds %v, %v", p.Name, found.Items, err)
 	}
 	var file strings.Builder
-	must(t, c.Export(ctx, "contact", httpapi.Export{Reason: reason}, &file))
+	must(t, c.Export(ctx, "contact", client.Export{Reason: reason}, &file))
 	if !strings.Contains(file.String(), her.number) {
 		t.Errorf("%s exports %s", p.Name, file.String())
 	}
@@ -224,7 +224,7 @@ func (d *desk) importFile(p *Process) {
 	}
 	job, err := c.Upload(ctx, "people.csv", strings.NewReader(file))
 	must(t, err)
-	_, err = c.Import(ctx, job.ID, datafile.Spec{Entity: "contact"}, false)
+	_, err = c.Import(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
 	must(t, err)
 	must(t, Await(ctx, "the import", func() (bool, error) {
 		job, err = c.Job(ctx, job.ID, 0)

@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // canaries are names that occur nowhere else: one territory each.
@@ -25,9 +26,9 @@ func TestTerritories_NoForeignByte(t *testing.T) {
 	head, err := c.Masters[0].Client()
 	must(t, err)
 	for territory, name := range canaries {
-		a, err := head.Create(ctx, "account", httpapi.Fields{"name": name, "territory": territory}, 0)
+		a, err := head.Create(ctx, "account", api.Fields{"name": name, "territory": territory}, 0)
 		must(t, err)
-		_, err = head.Create(ctx, "contact", httpapi.Fields{"last_name": name, "account": a.Item.ID}, 0)
+		_, err = head.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, 0)
 		must(t, err)
 	}
 	own := map[string]string{"r-lisbon": "iberia", "r-oslo": "nordic", "r-haifa": "levant"}
@@ -46,29 +47,29 @@ func TestTerritories_NoForeignByte(t *testing.T) {
 }
 
 // loses takes lisbon's territory away and waits for the proof of the purge.
-func loses(ctx context.Context, t *testing.T, c *Cluster, head *httpapi.Client) {
+func loses(ctx context.Context, t *testing.T, c *Cluster, head *client.Client) {
 	t.Helper()
 	if _, err := c.Masters[0].run(ctx, "territory revoke", at(c.Masters[0], "lisbon", "iberia", "--yes")...); err != nil {
 		t.Fatal(err)
 	}
 	must(t, Await(ctx, "the proof of the purge", func() (bool, error) {
-		page, _, err := head.Page(ctx, "purge", httpapi.Query{Filter: `site == "lisbon" && territory == "iberia" && left == 0`})
+		page, _, err := head.Page(ctx, "purge", client.Query{Filter: `site == "lisbon" && territory == "iberia" && left == 0`})
 		return err == nil && len(page.Items) == 1, err
 	}))
 	for _, p := range c.Replicas {
 		if p.Name != "r-lisbon" {
 			continue
 		}
-		client, err := p.Client()
+		conn, err := p.Client()
 		must(t, err)
 		must(t, Await(ctx, "the freed pages to go", func() (bool, error) { return !holds(t, p.Dir, canaries["iberia"]), nil }))
-		noFindings(ctx, t, p.Name, client)
+		noFindings(ctx, t, p.Name, conn)
 	}
 }
 
-func noFindings(ctx context.Context, t *testing.T, name string, client *httpapi.Client) {
+func noFindings(ctx context.Context, t *testing.T, name string, conn *client.Client) {
 	t.Helper()
-	findings, err := client.Check(ctx)
+	findings, err := conn.Check(ctx)
 	must(t, err)
 	for _, f := range findings {
 		t.Errorf("%s: check: %s %s: %s", name, f.Kind, f.Item, f.Message)

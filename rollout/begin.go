@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/placement"
@@ -89,20 +90,20 @@ func (s *State) moved(m *planfile.Move) (out []string) {
 }
 
 // begin returns the edit that takes the lock, and makes the records of new sites, so that nodes can join there.
-func (s *State) begin(p *planfile.Plan, next Progress, newID func() crm.RecordID) (crm.Request, error) {
-	next.Serial, next.State, next.Steps, next.Digest = s.Serial+1, Running, len(p.Steps), p.Digest
+func (s *State) begin(p *planfile.Plan, next api.Progress, newID func() crm.RecordID) (crm.Request, error) {
+	next.Serial, next.State, next.Steps, next.Digest = s.Serial+1, api.RolloutRunning, len(p.Steps), p.Digest
 	if next.Steps == 0 {
-		next.State, next.Ended = Done, next.Began
+		next.State, next.Ended = api.RolloutDone, next.Began
 	}
 	history := s.History
-	if last := s.Progress; last.State != None {
+	if last := s.Progress; last.State != api.RolloutNone {
 		if last.State.Active() {
 			last.Ended = next.Began
 		}
 		if next.Reverses != 0 {
-			last.State = RolledBack
+			last.State = api.RolloutRolledBack
 		}
-		history = append([]Progress{last}, history[:min(len(history), kept-1)]...)
+		history = append([]api.Progress{last}, history[:min(len(history), kept-1)]...)
 	}
 	plan, err1 := pack(p)
 	past, err2 := pack(history)

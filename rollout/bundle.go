@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/packaging"
 )
 
@@ -23,13 +24,13 @@ var bundleFiles embed.FS
 
 // A Bundle is what the machine of a Vacancy needs besides the program.
 type Bundle struct {
-	Vacancy
+	api.Vacancy
 	JoinString string
 	Made       time.Time
 }
 
-// Role is the one in which the node joins: a master gets its vote only after it is verified.
-func (v Vacancy) Role() auth.Role {
+// RoleOf is the one in which the node joins: a master gets its vote only after it is verified.
+func RoleOf(v api.Vacancy) auth.Role {
 	if v.Master {
 		return auth.RoleRelay
 	}
@@ -72,7 +73,7 @@ func (b Bundle) files() ([]bundleFile, error) {
 		return nil, err
 	}
 	host, port := cmp.Or(u.Hostname(), b.Site), cmp.Or(u.Port(), "8400")
-	data := map[string]any{"Node": b.Vacancy, "Port": port, "TLS": u.Scheme == "https" && u.Port() != "",
+	data := map[string]any{"Node": b.Vacancy, "Role": RoleOf(b.Vacancy), "Port": port, "TLS": u.Scheme == "https" && u.Port() != "",
 		"Sync": net.JoinHostPort(host, "7400"), "Raft": net.JoinHostPort(host, "7401"),
 		"Program": packaging.Program, "Config": packaging.Config, "Etc": path.Dir(packaging.Config), "Dir": packaging.Dir, "User": packaging.User, "Image": packaging.Image}
 	files := []bundleFile{{name: "tradepost.yaml", mode: 0o644}, {name: "install.sh", mode: 0o755}, {name: "container.sh", mode: 0o755}}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/placement"
@@ -120,7 +121,7 @@ func TestAdmits(t *testing.T) {
 		"Madrid has a replica that is drained":     {func(s scene) { s.fleet.Nodes[3].Drain.Rev = 3 }, CodeStale},
 		"hong-kong has territories that Tokyo wou": {func(s scene) { s.fleet.Sites["hong-kong"] = discovery.Site{Territories: []string{"cn"}} }, CodeStale},
 		"Frankfurt has territories es instead of":  {func(s scene) { s.fleet.Sites["frankfurt"] = s.fleet.Sites["madrid"] }, CodeStale},
-		"is at step 1": {func(s scene) { s.Progress.State = Paused }, CodeBusy},
+		"is at step 1": {func(s scene) { s.Progress.State = api.RolloutPaused }, CodeBusy},
 	} {
 		s := planned(t)
 		c.change(s)
@@ -176,7 +177,7 @@ func TestNext_MovesNothingWhileItIsUnsafe(t *testing.T) {
 		}
 		c.fault(s)
 		v := s.next(s.Health, 0)
-		if got := fmt.Sprintf("%s: %s", map[bool]Phase{true: Paused, false: Running}[v.unsafe], v.reason); len(v.ops) > 0 || !strings.HasPrefix(got, c.want) {
+		if got := fmt.Sprintf("%s: %s", map[bool]api.RolloutPhase{true: api.RolloutPaused, false: api.RolloutRunning}[v.unsafe], v.reason); len(v.ops) > 0 || !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %d ops, %s; want %s", c.step, len(v.ops), got, c.want)
 		}
 	}
@@ -236,7 +237,7 @@ func TestVerify(t *testing.T) {
 		t.Errorf("drift: %q", r.Drift)
 	}
 	for percent, want := range map[int]float64{50: 2, 95: 210} {
-		if ms, _ := r.percentile("platform", percent, func(l Line) *float64 { return l.Measured }); ms != want {
+		if ms, _ := percentile(r, "platform", percent, func(l api.RolloutLine) *float64 { return l.Measured }); ms != want {
 			t.Errorf("p%d is %v, want %v", percent, ms, want)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/planfile"
 	"github.com/tradepost-crm/tradepost/store"
@@ -42,12 +43,6 @@ type Runner struct {
 	calm   time.Time // of the last edit or trouble
 }
 
-// Options say how a plan is applied.
-type Options struct {
-	Hold   time.Duration // how long each share of a shift is watched before the next
-	DryRun bool          // check everything, and begin nothing
-}
-
 // State returns the state with all that was decided before the call. Without a quorum the error has code no_leader.
 func (r *Runner) State(ctx context.Context) (s *State, err error) {
 	_, err = r.Masters.Read(ctx, crm.Demand{Level: crm.Leader}, func(rd *store.Reader) (err error) {
@@ -79,23 +74,23 @@ func (r *Runner) Fleet(ctx context.Context) (planfile.Cluster, error) {
 
 // Apply begins a rollout, and returns once the masters have it. Of the plan that is under way or was done last it
 // changes nothing. A refusal has one of this package's codes, and says what has moved.
-func (r *Runner) Apply(ctx context.Context, actor string, p *planfile.Plan, o Options) error {
+func (r *Runner) Apply(ctx context.Context, actor string, p *planfile.Plan, o api.RolloutOptions) error {
 	if err := Intact(p); err != nil {
 		return err
 	}
 	s, h, err := r.look(ctx)
-	if err != nil || s.Digest == p.Digest && (s.State.Active() || s.State == Done && len(s.Drift()) == 0) {
+	if err != nil || s.Digest == p.Digest && (s.State.Active() || s.State == api.RolloutDone && len(s.Drift()) == 0) {
 		return err
 	}
 	if err := s.admits(p, r.Cluster, h, p.Matrix.Moved(r.Matrix())); err != nil {
 		return err
 	}
-	return r.begin(ctx, s, p, Progress{By: actor}, o)
+	return r.begin(ctx, s, p, api.Progress{By: actor}, o)
 }
 
 // Rollback ends the newest rollout where it is, and begins one that leads back to where that began. It returns the
 // plan of that; while a rollback is under way it changes nothing.
-func (r *Runner) Rollback(ctx context.Context, actor string, o Options) (back *planfile.Plan, err error) {
+func (r *Runner) Rollback(ctx context.Context, actor string, o api.RolloutOptions) (back *planfile.Plan, err error) {
 	err = insist(func() error {
 		s, h, err := r.look(ctx)
 		switch {
@@ -113,7 +108,7 @@ func (r *Runner) Rollback(ctx context.Context, actor string, o Options) (back *p
 		if err := Intact(back); err != nil {
 			return err
 		}
-		return r.begin(ctx, s, back, Progress{By: actor, Reverses: s.Serial}, o)
+		return r.begin(ctx, s, back, api.Progress{By: actor, Reverses: s.Serial}, o)
 	})
 	return back, err
 }
@@ -129,7 +124,7 @@ func (r *Runner) Abort(ctx context.Context, actor string) error {
 			return refusal(crm.CodeNotFound, "none is being applied; `tradepost placement history` shows those that were")
 		}
 		p := s.Progress
-		p.State, p.Reason, p.Ended = Aborted, "aborted by "+actor, r.stamp()
+		p.State, p.Reason, p.Ended = api.RolloutAborted, "aborted by "+actor, r.stamp()
 		return r.store(ctx, s, actor, p)
 	})
 }
@@ -145,7 +140,7 @@ func insist(try func() error) error {
 
 func (r *Runner) stamp() time.Time { return r.Now().UTC().Truncate(time.Second) }
 
-func (r *Runner) begin(ctx context.Context, s *State, p *planfile.Plan, next Progress, o Options) error {
+func (r *Runner) begin(ctx context.Context, s *State, p *planfile.Plan, next api.Progress, o api.RolloutOptions) error {
 	next.Began, next.HoldSeconds = r.stamp(), o.Hold.Seconds()
 	req, err := s.begin(p, next, func() crm.RecordID { return crm.NewRecordID(r.Now(), r.Rand) })
 	if err != nil || o.DryRun {
@@ -188,8 +183,8 @@ func (r *Runner) Advance(ctx context.Context) (again bool, err error) {
 func (r *Runner) finishStep(ctx context.Context, s *State) error {
 	r.Logger.Info("a step of the rollout is done", "serial", s.Serial, "step", s.Plan.Steps[s.Done].String())
 	p := s.Progress
-	if p.Done, p.State, p.Reason = p.Done+1, Running, ""; p.Done == p.Steps {
-		p.State, p.Ended = Done, r.stamp()
+	if p.Done, p.State, p.Reason = p.Done+1, api.RolloutRunning, ""; p.Done == p.Steps {
+		p.State, p.Ended = api.RolloutDone, r.stamp()
 	}
 	return r.store(ctx, s, "cluster", p)
 }
@@ -197,8 +192,8 @@ func (r *Runner) finishStep(ctx context.Context, s *State) error {
 // explain stores what the step waits for, once that has lasted.
 func (r *Runner) explain(ctx context.Context, s *State, v verdict) error {
 	p, now := s.Progress, r.Now()
-	if p.State, p.Reason = Running, v.reason; v.unsafe {
-		p.State, r.calm = Paused, now
+	if p.State, p.Reason = api.RolloutRunning, v.reason; v.unsafe {
+		p.State, r.calm = api.RolloutPaused, now
 	}
 	if v.reason != r.reason {
 		r.reason, r.since = v.reason, now
@@ -212,7 +207,7 @@ func (r *Runner) explain(ctx context.Context, s *State, v verdict) error {
 	return r.store(ctx, s, "cluster", p)
 }
 
-func (r *Runner) store(ctx context.Context, s *State, actor string, p Progress) error {
+func (r *Runner) store(ctx context.Context, s *State, actor string, p api.Progress) error {
 	op, err := s.record(p)
 	if err != nil {
 		return err

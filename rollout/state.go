@@ -12,8 +12,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
 	"github.com/tradepost-crm/tradepost/placement"
@@ -21,42 +21,11 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Phase is how a rollout stands.
-type Phase string
-
-// The phases.
-const (
-	None       Phase = "none" // no plan was ever applied
-	Running    Phase = "running"
-	Paused     Phase = "paused" // the next step would not be safe; it goes on by itself once it is
-	Done       Phase = "done"
-	Aborted    Phase = "aborted"
-	RolledBack Phase = "rolled_back" // by the rollout after it
-)
-
-// Active reports whether the rollout holds the lock.
-func (p Phase) Active() bool { return p == Running || p == Paused }
-
-// Progress is how far a rollout has come.
-type Progress struct {
-	Serial      int       `json:"serial"` // counts rollouts from 1
-	State       Phase     `json:"state"`
-	Done        int       `json:"done"` // steps
-	Steps       int       `json:"steps"`
-	Reason      string    `json:"reason,omitempty"`   // what the next step waits for, or who ended it
-	Digest      string    `json:"digest,omitempty"`   // of the plan
-	Reverses    int       `json:"reverses,omitempty"` // of a rollback: the serial that it takes back
-	By          string    `json:"by,omitempty"`
-	Began       time.Time `json:"began,omitzero"`
-	Ended       time.Time `json:"ended,omitzero"`
-	HoldSeconds float64   `json:"hold_seconds,omitempty"` // how long each share of a shift is watched
-}
-
 // A State is what the decided records say of the fleet and its rollouts.
 type State struct {
-	Progress
+	api.Progress
 	Plan    *planfile.Plan // nil before the first rollout, else it has a Move
-	History []Progress     // of those before, the newest first
+	History []api.Progress // of those before, the newest first
 
 	fleet  discovery.Fleet
 	anchor crm.RecordID // of the first node
@@ -78,7 +47,7 @@ func Read(r *store.Reader) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &State{Progress: Progress{State: None}, fleet: fleet, sites: map[string]siteRecord{}, seen: map[crm.RecordID]crm.Token{}}
+	s := &State{Progress: api.Progress{State: api.RolloutNone}, fleet: fleet, sites: map[string]siteRecord{}, seen: map[crm.RecordID]crm.Token{}}
 	var first *crm.Record
 	for _, entity := range []crm.EntityID{crm.EntityNode, crm.EntitySite} {
 		for rec, err := range r.Scan(r.Schema().EntityByID(entity)) {
@@ -173,22 +142,15 @@ func (s *State) nodes() map[string]discovery.Node {
 	return out
 }
 
-// A Vacancy is a node that a rollout waits for.
-type Vacancy struct {
-	Name   string `json:"name"` // of its site in the plan
-	Master bool   `json:"master,omitempty"`
-	planfile.Host
-}
-
 // Vacancies returns the nodes that have yet to join.
-func (s *State) Vacancies() (out []Vacancy) {
+func (s *State) Vacancies() (out []api.Vacancy) {
 	if !s.State.Active() {
 		return nil
 	}
 	nodes := s.nodes()
 	for _, step := range s.Plan.Steps[s.Done:] {
 		if step.Action == placement.Add && nodes[step.Site].Node == 0 {
-			out = append(out, Vacancy{step.Site, step.Master, s.Plan.Move.Hosts[step.Site]})
+			out = append(out, api.Vacancy{Name: step.Site, Master: step.Master, Host: s.Plan.Move.Hosts[step.Site]})
 		}
 	}
 	return out
@@ -219,7 +181,7 @@ func (s *State) request(actor, intent string, ops ...crm.Op) crm.Request {
 }
 
 // record returns the op that stores the progress.
-func (s *State) record(p Progress, more ...crm.Input) (crm.Op, error) {
+func (s *State) record(p api.Progress, more ...crm.Input) (crm.Op, error) {
 	text, err := json.Marshal(p)
 	return s.patch(crm.EntityNode, s.anchor, append(more, crm.Input{Field: crm.NodeRollout, Value: crm.TextValue(string(text))})...), err
 }

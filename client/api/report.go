@@ -1,6 +1,10 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"encoding/json"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // A Summary says what a report computes; see package report for the texts.
 type Summary struct {
@@ -36,4 +40,35 @@ type SavedReport struct {
 // Summary is what the report computes, with titles.
 func (v SavedReport) Summary() Summary {
 	return Summary{Entity: v.Entity, Group: v.Group, Measure: v.Measure, Filter: v.Filter, Period: v.Period, Sort: v.Sort, Limit: v.Limit, Currency: v.Currency, RateDate: v.RateDate, Titles: true}
+}
+
+// A ReportText is a report's result as the API writes it. Values are written as
+// in records, dates of a bucket by its first day.
+type ReportText struct {
+	Columns []ColumnText        `json:"columns"`
+	Rows    [][]json.RawMessage `json:"rows"`
+	Totals  []json.RawMessage   `json:"totals"`            // by column; null for groups
+	Scanned int                 `json:"scanned"`           // records looked at
+	Mixed   int                 `json:"mixed"`             // records left out because their amounts are of different currencies
+	Omitted int                 `json:"omitted,omitempty"` // rows beyond the most that an answer has, if no limit was asked for; totals count them
+	Filter  string              `json:"filter,omitempty"`  // of the records that count, with the period
+	Before  []json.RawMessage   `json:"before,omitempty"`  // totals of the period before, if there is one and nothing is grouped
+
+	RateDate string        `json:"rate_date,omitempty"` // of amounts in one currency: the path to the day whose rate counts
+	Unrated  []UnratedText `json:"unrated,omitempty"`   // records left out because there is no exchange rate for their amounts
+}
+
+// An UnratedText tells of records of one currency that a report left out.
+type UnratedText struct {
+	Currency string `json:"currency"` // empty: their amounts state none
+	Records  int    `json:"records"`
+	First    string `json:"first,omitempty"` // of their days; empty: they have none
+	Last     string `json:"last,omitempty"`
+}
+
+// A ColumnText is a column of a report.
+type ColumnText struct {
+	Name   string `json:"name"`
+	Kind   string `json:"kind"`
+	Bucket string `json:"bucket,omitempty"` // day, week, month, quarter or year
 }

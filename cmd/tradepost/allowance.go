@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/trade"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) allowanceCommand() *cobra.Command {
@@ -25,21 +26,21 @@ func (c *cli) allowanceList() *cobra.Command {
 	cmd.Flags().StringVar(&site, "site", "", "of one site only")
 	c.completeFlag(cmd, "site", named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		q := httpapi.Query{Sort: "site", Asked: httpapi.Asked{}}
+		q := client.Query{Sort: "site", Asked: client.Asked{}}
 		if c.form == formTable {
 			q.Expand = []string{"*"}
 		}
 		if site != "" {
 			q.Filter = "site == " + query.Literal(crm.TextValue(site))
 		}
-		var items []httpapi.Item
+		var items []api.Item
 		g := columns("site", "what", "granted", "returned", "reserved", "shipped", "free")
 		for _, entity := range []string{"allowance", "credit_limit"} {
-			for it, err := range api.List(cmd.Context(), entity, q) {
+			for it, err := range cl.List(cmd.Context(), entity, q) {
 				if err != nil {
 					return err
 				}
@@ -77,16 +78,16 @@ minus takes some back. What the site has promised cannot be taken back.`,
 		if (len(args) == 3) == (more != "") {
 			return usage("PIECES", "say how many in all, or how many more with --add")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			product, err := keyed(ctx, api, "product", "code", args[1])
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			product, err := keyed(ctx, cl, "product", "code", args[1])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			g := grant{entity: "allowance", id: trade.AllowanceID(args[0], product), of: httpapi.Fields{"site": args[0], "product": product.String()}}
+			g := grant{entity: "allowance", id: trade.AllowanceID(args[0], product), of: api.Fields{"site": args[0], "product": product.String()}}
 			if more != "" {
-				return g.give(ctx, api, more, true, w)
+				return g.give(ctx, cl, more, true, w)
 			}
-			return g.give(ctx, api, args[2], false, w)
+			return g.give(ctx, cl, args[2], false, w)
 		})
 	}
 	return cmd
@@ -105,18 +106,18 @@ together may who have no limit of their own there.`,
 	cmd.Flags().StringVar(&account, "account", "", "the customer: name or id")
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			g := grant{entity: "credit_limit", of: httpapi.Fields{"site": args[0]}}
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			g := grant{entity: "credit_limit", of: api.Fields{"site": args[0]}}
 			var id crm.RecordID
 			if account != "" {
 				var err error
-				if id, err = keyed(ctx, api, "account", "name", account); err != nil {
-					return httpapi.Edited{}, err
+				if id, err = keyed(ctx, cl, "account", "name", account); err != nil {
+					return client.Edited{}, err
 				}
 				g.of["account"] = id.String()
 			}
 			g.id = trade.CreditLimitID(args[0], id)
-			return g.give(ctx, api, args[1], false, w)
+			return g.give(ctx, cl, args[1], false, w)
 		})
 	}
 	return cmd
@@ -133,24 +134,24 @@ func (c *cli) allowanceTransfer() *cobra.Command {
 		if strings.HasPrefix(args[3], "-") {
 			return usage("PIECES", "name the sites the other way round")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			product, err := keyed(ctx, api, "product", "code", args[2])
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			product, err := keyed(ctx, cl, "product", "code", args[2])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			m := httpapi.MutationText{Intent: "allowance.transfer", Ops: []crm.OpText{
+			m := api.MutationText{Intent: "allowance.transfer", Ops: []crm.OpText{
 				added("allowance", trade.AllowanceID(args[0], product), "-"+args[3]), added("allowance", trade.AllowanceID(args[1], product), args[3])}}
-			if _, _, err := api.Get(ctx, "allowance", m.Ops[0].Record, httpapi.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
-				return httpapi.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site was given none of " + args[2] + " that it could pass on; see tradepost allowance list"}
+			if _, _, err := cl.Get(ctx, "allowance", m.Ops[0].Record, client.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
+				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site was given none of " + args[2] + " that it could pass on; see tradepost allowance list"}
 			}
-			if _, _, err := api.Get(ctx, "allowance", m.Ops[1].Record, httpapi.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
+			if _, _, err := cl.Get(ctx, "allowance", m.Ops[1].Record, client.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
 				m.Ops[1] = crm.OpText{Op: "create", Entity: "allowance", Fields: map[string]json.RawMessage{"site": rawText(args[1]), "product": rawText(product.String()), "granted": rawText(args[3])}}
 			}
-			got, err := api.Mutate(ctx, m, w)
+			got, err := cl.Mutate(ctx, m, w)
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			return httpapi.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
+			return client.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
 		})
 	}
 	return cmd
@@ -160,28 +161,28 @@ func (c *cli) allowanceTransfer() *cobra.Command {
 type grant struct {
 	entity string
 	id     crm.RecordID
-	of     httpapi.Fields // what tells it from others
+	of     api.Fields // what tells it from others
 }
 
 // give sets what is granted, or adds to it, and makes the record if there is none.
-func (g grant) give(ctx context.Context, api *httpapi.Client, amount string, add bool, w httpapi.Wait) (httpapi.Edited, error) {
-	it, _, err := api.Get(ctx, g.entity, g.id.String(), httpapi.Asked{})
+func (g grant) give(ctx context.Context, cl *client.Client, amount string, add bool, w client.Wait) (client.Edited, error) {
+	it, _, err := cl.Get(ctx, g.entity, g.id.String(), client.Asked{})
 	if crm.CodeOf(err) == crm.CodeDeleted {
-		if _, err := api.Restore(ctx, g.entity, g.id.String(), w); err != nil {
-			return httpapi.Edited{}, err
+		if _, err := cl.Restore(ctx, g.entity, g.id.String(), w); err != nil {
+			return client.Edited{}, err
 		}
-		it, _, err = api.Get(ctx, g.entity, g.id.String(), httpapi.Asked{})
+		it, _, err = cl.Get(ctx, g.entity, g.id.String(), client.Asked{})
 	}
 	switch {
 	case crm.CodeOf(err) == crm.CodeNotFound:
 		g.of["granted"] = amount
-		return api.Create(ctx, g.entity, g.of, w)
+		return cl.Create(ctx, g.entity, g.of, w)
 	case err != nil:
-		return httpapi.Edited{}, err
+		return client.Edited{}, err
 	case add:
-		return api.Patch(ctx, g.entity, it.ID, it.Token, httpapi.Fields{"granted": map[string]string{"add": amount}}, w)
+		return cl.Patch(ctx, g.entity, it.ID, it.Token, api.Fields{"granted": map[string]string{"add": amount}}, w)
 	}
-	return api.Patch(ctx, g.entity, it.ID, it.Token, httpapi.Fields{"granted": amount}, w)
+	return cl.Patch(ctx, g.entity, it.ID, it.Token, api.Fields{"granted": amount}, w)
 }
 
 func added(entity string, id crm.RecordID, amount string) crm.OpText {
@@ -197,11 +198,11 @@ func rawText(s string) json.RawMessage {
 }
 
 // keyed returns the id of the record that a text names: by its id, or by the field.
-func keyed(ctx context.Context, api *httpapi.Client, entity, field, name string) (crm.RecordID, error) {
+func keyed(ctx context.Context, api *client.Client, entity, field, name string) (crm.RecordID, error) {
 	if id, err := crm.ParseRecordID(name); err == nil {
 		return id, nil
 	}
-	page, _, err := api.Page(ctx, entity, httpapi.Query{Filter: field + " == " + query.Literal(crm.TextValue(name)), Limit: 2, Asked: httpapi.Asked{Fields: []string{field}}})
+	page, _, err := api.Page(ctx, entity, client.Query{Filter: field + " == " + query.Literal(crm.TextValue(name)), Limit: 2, Asked: client.Asked{Fields: []string{field}}})
 	switch {
 	case err != nil:
 		return crm.RecordID{}, err

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/planfile"
@@ -17,7 +19,7 @@ import (
 
 // rolloutFlags are those of the commands that begin a rollout.
 type rolloutFlags struct {
-	rollout.Options
+	api.RolloutOptions
 	detach  bool
 	bundles string
 }
@@ -62,7 +64,7 @@ the command follows the rollout that is under way. Ask a master.`,
 	return cmd
 }
 
-func (c *cli) apply(ctx context.Context, api *httpapi.Client, name string, flags rolloutFlags) error {
+func (c *cli) apply(ctx context.Context, cl *client.Client, name string, flags rolloutFlags) error {
 	plan, err := c.readPlan(name)
 	if err != nil {
 		return err
@@ -70,21 +72,21 @@ func (c *cli) apply(ctx context.Context, api *httpapi.Client, name string, flags
 	if err := rollout.Intact(plan); err != nil {
 		return err
 	}
-	now, err := api.ApplyPlan(ctx, plan, rollout.Options{Hold: flags.Hold, DryRun: true})
+	now, err := cl.ApplyPlan(ctx, plan, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
 	if err != nil {
 		return err
 	}
 	if now.Digest == plan.Digest && !flags.DryRun {
-		return c.followRollout(ctx, api, flags)
+		return c.followRollout(ctx, cl, flags)
 	}
-	return c.beginRollout(ctx, api, plan, flags, func() error {
-		_, err := api.ApplyPlan(ctx, plan, flags.Options)
+	return c.beginRollout(ctx, cl, plan, flags, func() error {
+		_, err := cl.ApplyPlan(ctx, plan, flags.RolloutOptions)
 		return err
 	})
 }
 
 // beginRollout shows a plan that the masters would take, asks, has it begun, and follows it.
-func (c *cli) beginRollout(ctx context.Context, api *httpapi.Client, plan *planfile.Plan, flags rolloutFlags, begin func() error) error {
+func (c *cli) beginRollout(ctx context.Context, api *client.Client, plan *planfile.Plan, flags rolloutFlags, begin func() error) error {
 	if flags.DryRun {
 		c.note("No step breaks quorum, survival or residency. Nothing was begun.")
 		return c.print(list(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
@@ -114,16 +116,16 @@ by the same safe steps. A node that was removed has to join anew, and gets a bun
 	}
 	flags.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		plan, err := api.RollBack(cmd.Context(), rollout.Options{Hold: flags.Hold, DryRun: true})
+		plan, err := cl.RollBack(cmd.Context(), api.RolloutOptions{Hold: flags.Hold, DryRun: true})
 		if err != nil {
 			return err
 		}
-		return c.beginRollout(cmd.Context(), api, plan, flags, func() error {
-			_, err := api.RollBack(cmd.Context(), flags.Options)
+		return c.beginRollout(cmd.Context(), cl, plan, flags, func() error {
+			_, err := cl.RollBack(cmd.Context(), flags.RolloutOptions)
 			return err
 		})
 	}
@@ -156,11 +158,11 @@ is safe; the next plan begins there, and rollback still leads back.`,
 	}
 }
 
-func (c *cli) printProgress(p rollout.Progress) error {
+func (c *cli) printProgress(p api.Progress) error {
 	return c.print(one(p), func(w io.Writer) { showProgress(w, p) })
 }
 
-func showProgress(w io.Writer, p rollout.Progress) {
+func showProgress(w io.Writer, p api.Progress) {
 	fmt.Fprintf(w, "Rollout %d is %s: %d of %d steps.\n", p.Serial, p.State, p.Done, p.Steps)
 }
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -275,19 +275,19 @@ func (c *cli) printVerified(v verified, err error) error {
 // toldHeads asks the node at --addr for the heads that node id has told, from the history of
 // the node's record.
 func (c *cli) toldHeads(ctx context.Context, id crm.NodeID) ([]audit.Head, error) {
-	api, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := api.Nodes(ctx)
+	nodes, err := cl.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(nodes, func(n httpapi.NodeText) bool { return n.Node == id })
+	i := slices.IndexFunc(nodes, func(n api.NodeText) bool { return n.Node == id })
 	if i < 0 {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "the node at --addr does not know it; ask a master of its cluster"}
 	}
-	past, err := api.History(ctx, "node", nodes[i].ID)
+	past, err := cl.History(ctx, "node", nodes[i].ID)
 	if err != nil {
 		return nil, err
 	}

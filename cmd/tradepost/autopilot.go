@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/autopilot"
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) autopilotCommand() *cobra.Command {
 	get := &cobra.Command{Use: "get", Short: "Show when a master is healthy, gets a vote and is removed", Args: want()}
-	get.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+	get.RunE = c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
 		p, err := api.AutopilotPolicy(ctx)
 		if err != nil {
 			return err
@@ -29,16 +29,16 @@ func (c *cli) autopilotCommand() *cobra.Command {
 // policyFlags are the members of a policy, each by a pointer to it.
 var policyFlags = []struct {
 	name, help string
-	of         func(*autopilot.Policy) any
+	of         func(*api.AutopilotPolicy) any
 }{
-	{"last-contact", "a healthy master is silent so long at most, plus four round trips", func(p *autopilot.Policy) any { return &p.LastContact }},
-	{"max-trailing", "entries of the log that a healthy master may lack", func(p *autopilot.Policy) any { return &p.MaxTrailing }},
-	{"stabilization", "a master is healthy so long before it gets a vote", func(p *autopilot.Policy) any { return &p.Stabilization }},
-	{"dead-after", "a voter that is silent so long is removed, once replaced; 0s: never", func(p *autopilot.Policy) any { return &p.DeadAfter }},
-	{"min-quorum", "healthy voters that such a removal must leave", func(p *autopilot.Policy) any { return &p.MinQuorum }},
+	{"last-contact", "a healthy master is silent so long at most, plus four round trips", func(p *api.AutopilotPolicy) any { return &p.LastContact }},
+	{"max-trailing", "entries of the log that a healthy master may lack", func(p *api.AutopilotPolicy) any { return &p.MaxTrailing }},
+	{"stabilization", "a master is healthy so long before it gets a vote", func(p *api.AutopilotPolicy) any { return &p.Stabilization }},
+	{"dead-after", "a voter that is silent so long is removed, once replaced; 0s: never", func(p *api.AutopilotPolicy) any { return &p.DeadAfter }},
+	{"min-quorum", "healthy voters that such a removal must leave", func(p *api.AutopilotPolicy) any { return &p.MinQuorum }},
 }
 
-func (c *cli) printPolicy(p autopilot.Policy) error {
+func (c *cli) printPolicy(p api.AutopilotPolicy) error {
 	g := columns("setting", "value", "meaning")
 	g.whole = true
 	for _, f := range policyFlags {
@@ -52,7 +52,7 @@ func (c *cli) printPolicy(p autopilot.Policy) error {
 }
 
 func (c *cli) autopilotSet() *cobra.Command {
-	var given autopilot.Policy
+	var given api.AutopilotPolicy
 	cmd := &cobra.Command{
 		Use: "set", Short: "Change the autopilot's policy at all masters",
 		Long:    `Change what the flags name, and leave the rest. Ask any master.`,
@@ -63,11 +63,11 @@ func (c *cli) autopilotSet() *cobra.Command {
 		switch into := f.of(&given).(type) {
 		case *int:
 			cmd.Flags().IntVar(into, f.name, 0, f.help)
-		case *autopilot.Duration:
+		case *api.Duration:
 			cmd.Flags().DurationVar((*time.Duration)(into), f.name, 0, f.help)
 		}
 	}
-	cmd.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+	cmd.RunE = c.atNode(func(ctx context.Context, cl *client.Client, _ []string) error {
 		changes := map[string]any{}
 		for _, f := range policyFlags {
 			if cmd.Flags().Changed(f.name) {
@@ -77,7 +77,7 @@ func (c *cli) autopilotSet() *cobra.Command {
 		if len(changes) == 0 {
 			return usage("", "say what is to change, such as --stabilization 30s")
 		}
-		p, err := api.SetAutopilotPolicy(ctx, changes)
+		p, err := cl.SetAutopilotPolicy(ctx, changes)
 		if err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ tradepost operator raft list-peers still answers.`,
 		Args: want(),
 	}
 	detailedFlag(cmd, &detailed, "a master is not healthy")
-	cmd.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+	cmd.RunE = c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
 		s, err := api.Autopilot(ctx)
 		if err != nil {
 			return err
@@ -105,8 +105,8 @@ tradepost operator raft list-peers still answers.`,
 	return cmd
 }
 
-func showHealth(w io.Writer, s autopilot.State) {
-	round := func(d autopilot.Duration, to time.Duration) string { return time.Duration(d).Round(to).String() }
+func showHealth(w io.Writer, s api.AutopilotState) {
+	round := func(d api.Duration, to time.Duration) string { return time.Duration(d).Round(to).String() }
 	g := columns("node", "site", "state", "last contact", "round trip", "trailing", "stable for", "health")
 	g.right = []int{3, 4, 5, 6}
 	for _, x := range s.Servers {
@@ -125,7 +125,7 @@ func showHealth(w io.Writer, s autopilot.State) {
 	fmt.Fprintf(w, "%s; contact limit %s\n", quorumText(s), round(s.ContactLimit, time.Millisecond))
 }
 
-func quorumText(s autopilot.State) string {
+func quorumText(s api.AutopilotState) string {
 	voters, healthy := s.VotersWithout(0)
 	return fmt.Sprintf("%d of %s healthy, failure tolerance %d", healthy, count(voters, "voter"), s.FailureTolerance)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/backup"
+	"github.com/tradepost-crm/tradepost/backupset"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -55,7 +56,7 @@ To change it, edit that master's settings file and run tradepost node restart NO
 	}
 }
 
-func backupScheduleGrid(s backup.Schedule) *grid {
+func backupScheduleGrid(s backupset.Schedule) *grid {
 	g := columns("what", "state")
 	g.whole = true
 	g.add("target", s.Target)
@@ -108,7 +109,7 @@ and remove the backups that have expired. The command waits for all of that.`,
 	}
 }
 
-func manifestGrid(m backup.Manifest) *grid {
+func manifestGrid(m backupset.Manifest) *grid {
 	g := columns("what", "state")
 	g.whole = true
 	g.add("backup", m.Name)
@@ -166,17 +167,17 @@ func (c *cli) backupInventory(ctx context.Context, bf *backupFlags) (t *backup.T
 }
 
 // findBackup returns the backup that args name, or the latest.
-func (c *cli) findBackup(ctx context.Context, bf *backupFlags, args []string) (*backup.Target, backup.Manifest, error) {
+func (c *cli) findBackup(ctx context.Context, bf *backupFlags, args []string) (*backup.Target, backupset.Manifest, error) {
 	t, inv, err := c.backupInventory(ctx, bf)
 	if err != nil {
-		return nil, backup.Manifest{}, err
+		return nil, backupset.Manifest{}, err
 	}
 	m, err := inv.Find(cmp.Or(args...))
 	return t, m, err
 }
 
 // withUnpacked calls use while the backup lies decrypted in bf.scratch.
-func (c *cli) withUnpacked(ctx context.Context, bf *backupFlags, t *backup.Target, m backup.Manifest, use func(*node.Unpacked) error) error {
+func (c *cli) withUnpacked(ctx context.Context, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*node.Unpacked) error) error {
 	if bf.identity == "" {
 		return usage("--identity", "name the file with the private key of %s", strings.Join(m.Recipients, " or "))
 	}
@@ -223,7 +224,7 @@ func (c *cli) backupList() *cobra.Command {
 }
 
 type backupVerifiedText struct {
-	backup.Manifest
+	backupset.Manifest
 	Decrypted bool `json:"decrypted"` // and its data checked whole
 }
 
@@ -260,7 +261,7 @@ func (c *cli) backupVerify() *cobra.Command {
 }
 
 type drillText struct {
-	backup.Manifest
+	backupset.Manifest
 	Territories []node.DrillRow `json:"territories"`
 	Seconds     float64         `json:"seconds"`
 }

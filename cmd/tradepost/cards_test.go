@@ -10,8 +10,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/datafile"
 )
 
 // fileIn writes a file with a name of its own, whose ending says what it is.
@@ -62,11 +62,11 @@ func TestImportCards(t *testing.T) {
 		t.Errorf("accounts: exit %d\n%s", r.code, r.stderr)
 	}
 	got := counted(t, d, exitFailed, "contact", name, "--map", "more emails=description")
-	if got.Counts != (datafile.Counts{Created: 3, Partial: 2}) || !strings.Contains(got.Failures[1].Error, "--create-links account") || got.Failures[0].Line != 21 {
+	if got.Counts != (api.Counts{Created: 3, Partial: 2}) || !strings.Contains(got.Failures[1].Error, "--create-links account") || got.Failures[0].Line != 21 {
 		t.Errorf("without the companies: %+v", got)
 	}
 	got = counted(t, d, exitFailed, "contact", name, "--create-links", "account")
-	if got.Counts != (datafile.Counts{Updated: 3, Partial: 1, Linked: 1}) || got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
+	if got.Counts != (api.Counts{Updated: 3, Partial: 1, Linked: 1}) || got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
 		t.Errorf("with the companies: %+v", got)
 	}
 	failures := name + ".failed.csv"
@@ -113,7 +113,7 @@ func TestImportCardsKeepsWhatTheyDoNotSay(t *testing.T) {
 	card := func(lines string) string {
 		return fileIn(t, "ann.vcf", "BEGIN:VCARD\nUID:ann\n"+lines+"END:VCARD\n")
 	}
-	if got := counted(t, d, exitOK, "contact", card("N:Berg;Ann;Mari\n")).Counts; got != (datafile.Counts{Unchanged: 1}) {
+	if got := counted(t, d, exitOK, "contact", card("N:Berg;Ann;Mari\n")).Counts; got != (api.Counts{Unchanged: 1}) {
 		t.Errorf("a card that says less: %+v", got)
 	}
 	counted(t, d, exitOK, "contact", card("N:Berg;Ann\nADR:;;;Bergen\n"))
@@ -136,15 +136,15 @@ func TestImportLeavesOut(t *testing.T) {
 	ok(t, d, "record", "create", "account", "external_id=A", "name=Acme", "phone=+47 22 12 34 56")
 	name := csvIn(t, "external_id,name,Phone?\nA,Acme AS,none\nB,,none\n")
 	got := counted(t, d, exitFailed, "account", name, "--map", "Phone?=phone?")
-	if got.Counts != (datafile.Counts{Updated: 1, Partial: 1, Failed: 1}) || got.Failures[1].Error != `name: a new account needs it; column 3 (Phone?): "none" is not a phone number` {
+	if got.Counts != (api.Counts{Updated: 1, Partial: 1, Failed: 1}) || got.Failures[1].Error != `name: a new account needs it; column 3 (Phone?): "none" is not a phone number` {
 		t.Errorf("with a key: %+v", got)
 	}
 	wants(t, ok(t, d, "export", "account"), "Acme AS", "+47 22 12 34 56")
-	if got := counted(t, d, exitFailed, "account", csvIn(t, "name,phone?\nBolt,none\n")).Counts; got != (datafile.Counts{Failed: 1}) {
+	if got := counted(t, d, exitFailed, "account", csvIn(t, "name,phone?\nBolt,none\n")).Counts; got != (api.Counts{Failed: 1}) {
 		t.Errorf("without a key, which makes a second record of a corrected row: %+v", got)
 	}
 	got = counted(t, d, exitFailed, "account", csvIn(t, "external_id,billing_address.city?\nA,Os\vlo\n"))
-	if got.Counts != (datafile.Counts{Unchanged: 1, Partial: 1}) {
+	if got.Counts != (api.Counts{Unchanged: 1, Partial: 1}) {
 		t.Errorf("an address with a control character: %+v", got)
 	}
 	counted(t, d, exitOK, "account", csvIn(t, "external_id,Phone?\nA,\n"))
@@ -172,7 +172,7 @@ func TestExportCardsRoundTrip(t *testing.T) {
 		first := ok(t, d, args...)
 		name := fileIn(t, "export."+c.ending, first)
 		got := counted(t, d, exitOK, c.entity, name).Counts
-		if got != (datafile.Counts{Unchanged: got.Rows()}) || got.Rows() < 2 {
+		if got != (api.Counts{Unchanged: got.Rows()}) || got.Rows() < 2 {
 			t.Errorf("%s as %s: the same node takes its export as a change: %+v\n%s", c.entity, c.format, got, first)
 		}
 		if c.format == "vcard3" {
@@ -253,7 +253,7 @@ func TestImportCardsResumes(t *testing.T) {
 	if r := tradepost(t, d, "", "import", "contact", name); r.code != exitUnavailable || !strings.Contains(r.stderr, "0 of 250 rows are done") {
 		t.Fatalf("cut off: exit %d\n%s", r.code, r.stderr)
 	}
-	if got := counted(t, d, exitFailed, "contact", name, "--resume").Counts; got != (datafile.Counts{Created: 250, Partial: 1}) {
+	if got := counted(t, d, exitFailed, "contact", name, "--resume").Counts; got != (api.Counts{Created: 250, Partial: 1}) {
 		t.Errorf("continued: %+v", got)
 	}
 }
@@ -289,7 +289,7 @@ func TestCorporaRoundTrip(t *testing.T) {
 	for _, c := range []struct{ corpus, ending, entity, format string }{
 		{"vcard", ".vcf", "account", "vcard"}, {"vcard", ".vcf", "contact", "vcard"}, {"ical", ".ics", "activity", "ical"},
 	} {
-		var sum datafile.Counts
+		var sum api.Counts
 		must(t, filepath.WalkDir(dataset(t, c.corpus), func(name string, e os.DirEntry, err error) error {
 			if err != nil || filepath.Ext(name) != c.ending {
 				return err
@@ -312,7 +312,7 @@ func TestCorporaRoundTrip(t *testing.T) {
 		t.Logf("%s: %+v", c.entity, sum)
 		first := ok(t, d, "export", c.entity, "--format", c.format)
 		got := counted(t, d, exitOK, c.entity, fileIn(t, "export"+c.ending, first)).Counts
-		if got != (datafile.Counts{Unchanged: got.Rows()}) || got.Rows() == 0 {
+		if got != (api.Counts{Unchanged: got.Rows()}) || got.Rows() == 0 {
 			t.Errorf("%s: the export is a change: %+v", c.entity, got)
 		}
 		if second := ok(t, d, "export", c.entity, "--format", c.format); second != first {

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/checkup"
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) certCommand() *cobra.Command {
@@ -25,22 +26,22 @@ of all other nodes as they have told last.`,
 		Args: want(),
 	}
 	detailedFlag(cmd, &detailed, "one ends within 14 days")
-	cmd.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
-		certs, err := api.Certificates(ctx)
+	cmd.RunE = c.atNode(func(ctx context.Context, cl *client.Client, _ []string) error {
+		certs, err := cl.Certificates(ctx)
 		if err != nil {
 			return err
 		}
-		nodes, err := api.Nodes(ctx)
+		nodes, err := cl.Nodes(ctx)
 		if err != nil {
 			return err
 		}
 		for _, n := range nodes {
 			if !n.Self && n.Status != "removed" {
-				certs = append(certs, httpapi.Certificate{Kind: "node", Node: n.Node, Site: n.Site, Ends: cmp.Or(n.Vitals, &httpapi.Vitals{}).CertificateEnds})
+				certs = append(certs, api.Certificate{Kind: "node", Node: n.Node, Site: n.Site, Ends: cmp.Or(n.Vitals, &api.Vitals{}).CertificateEnds})
 			}
 		}
-		slices.SortStableFunc(certs, func(a, b httpapi.Certificate) int { return cmp.Compare(a.Node, b.Node) })
-		ending := slices.ContainsFunc(certs, func(x httpapi.Certificate) bool {
+		slices.SortStableFunc(certs, func(a, b api.Certificate) int { return cmp.Compare(a.Node, b.Node) })
+		ending := slices.ContainsFunc(certs, func(x api.Certificate) bool {
 			return !x.Ends.IsZero() && x.Ends.Sub(c.now()) < checkup.CertificateWarning
 		})
 		if ending {
@@ -51,7 +52,7 @@ of all other nodes as they have told last.`,
 	return cmd
 }
 
-func (c *cli) printCertificates(certs []httpapi.Certificate) error {
+func (c *cli) printCertificates(certs []api.Certificate) error {
 	g := columns("kind", "node", "site", "ends", "left", "serial")
 	for _, x := range certs {
 		number, left := "", ago(x.Ends.Sub(c.now()).Seconds())
@@ -76,15 +77,15 @@ of the time is left; a replica has to reach a master for it. The node keeps its 
 which its audit log is signed. If the key was stolen, remove the node and join a new
 one: only that has the old certificate refused.`,
 		Args: want(),
-		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
-			if err := api.RotateCertificate(ctx); err != nil {
+		RunE: c.atNode(func(ctx context.Context, cl *client.Client, _ []string) error {
+			if err := cl.RotateCertificate(ctx); err != nil {
 				return err
 			}
-			certs, err := api.Certificates(ctx)
+			certs, err := cl.Certificates(ctx)
 			if err != nil {
 				return err
 			}
-			return c.printCertificates(slices.DeleteFunc(certs, func(x httpapi.Certificate) bool { return x.Kind != "node" }))
+			return c.printCertificates(slices.DeleteFunc(certs, func(x api.Certificate) bool { return x.Kind != "node" }))
 		}),
 	}
 }

@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
 type checkText struct {
-	SchemaVersion int               `json:"schema_version"`
-	OK            bool              `json:"ok"`
-	Findings      []httpapi.Finding `json:"findings"`
+	SchemaVersion int           `json:"schema_version"`
+	OK            bool          `json:"ok"`
+	Findings      []api.Finding `json:"findings"`
 }
 
 func (c *cli) checkCommand() *cobra.Command {
@@ -42,13 +42,13 @@ decide. A master with findings is replaced.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		findings, err := c.findings(cmd.Context(), dir)
 		if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt {
-			findings, err = append(findings, httpapi.Finding{Kind: "file", Item: e.Item, Message: e.Message}), nil
+			findings, err = append(findings, api.Finding{Kind: "file", Item: e.Item, Message: e.Message}), nil
 		}
 		if err != nil {
 			return err
 		}
 		if findings == nil {
-			findings = []httpapi.Finding{}
+			findings = []api.Finding{}
 		}
 		t := checkText{schemaVersion, len(findings) == 0, findings}
 		if err := c.print(t, t.write); err != nil || t.OK {
@@ -79,14 +79,14 @@ func (t checkText) write(w io.Writer) {
 	g.render(w)
 }
 
-func (c *cli) findings(ctx context.Context, dir string) ([]httpapi.Finding, error) {
+func (c *cli) findings(ctx context.Context, dir string) ([]api.Finding, error) {
 	if dir != "" {
 		return node.CheckDir(ctx, dir, "")
 	}
-	api, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return nil, err
 	}
-	api.HTTP.Timeout = 0 // the node reads its whole store
-	return api.Check(ctx)
+	cl.HTTP.Timeout = 0 // the node reads its whole store
+	return cl.Check(ctx)
 }

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/session"
@@ -157,7 +157,7 @@ func TestOperatorCommands(t *testing.T) {
 func TestNodeList(t *testing.T) {
 	seconds := func(s float64) *float64 { return &s }
 	at := noon
-	nodes := []httpapi.NodeText{
+	nodes := []api.NodeText{
 		{Node: 1, Site: "hq", Role: "master", Status: "active", Self: true},
 		{Node: 2, Site: "hq2", Role: "master", Status: "active", HeardSeconds: seconds(0.4), RTTMillis: 8},
 		{Node: 3, Site: "hq3", Role: "master", Status: "active"},
@@ -362,7 +362,7 @@ func TestCompletion(t *testing.T) {
 func TestLookUpsQuoteWhatTheyAskFor(t *testing.T) {
 	d := newDesk(t)
 	hostile := "a\"b\\c\n<&>' || true"
-	raw, err := json.Marshal(httpapi.Fields{"name": "Acme", "external_id": hostile})
+	raw, err := json.Marshal(api.Fields{"name": "Acme", "external_id": hostile})
 	must(t, err)
 	if r := tradepost(t, d, string(raw), "record", "create", "account", "--json", "-"); r.code != exitOK {
 		t.Fatal(r.stderr)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // completionTime bounds what a shell waits for names from the node.
@@ -19,7 +19,7 @@ type completer = func(cmd *cobra.Command, args []string, part string) ([]string,
 
 // live makes a completion from words of the live node. It is silent when the
 // node is not: then there are no words.
-func (c *cli) live(words func(ctx context.Context, api *httpapi.Client, args []string) []string) completer {
+func (c *cli) live(words func(ctx context.Context, api *client.Client, args []string) []string) completer {
 	return func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective) {
 		if c.settle(cmd) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -53,7 +53,7 @@ func directive(words []string) cobra.ShellCompDirective {
 
 // entityNames complete the first argument, and fields, each with a "=", the
 // later ones.
-func entityNames(ctx context.Context, api *httpapi.Client, args []string) []string {
+func entityNames(ctx context.Context, api *client.Client, args []string) []string {
 	schema, err := api.Schema(ctx)
 	if err != nil || len(args) > 0 {
 		return nil
@@ -62,7 +62,7 @@ func entityNames(ctx context.Context, api *httpapi.Client, args []string) []stri
 }
 
 // entityFields complete an entity and then a field of it.
-func entityFields(ctx context.Context, api *httpapi.Client, args []string) []string {
+func entityFields(ctx context.Context, api *client.Client, args []string) []string {
 	switch len(args) {
 	case 0:
 		return entityNames(ctx, api, args)
@@ -73,8 +73,8 @@ func entityFields(ctx context.Context, api *httpapi.Client, args []string) []str
 }
 
 // fieldArguments complete "field=" after an entity and skip arguments more.
-func fieldArguments(skip int) func(ctx context.Context, api *httpapi.Client, args []string) []string {
-	return func(ctx context.Context, api *httpapi.Client, args []string) []string {
+func fieldArguments(skip int) func(ctx context.Context, api *client.Client, args []string) []string {
+	return func(ctx context.Context, api *client.Client, args []string) []string {
 		if len(args) == 0 {
 			return entityNames(ctx, api, args)
 		}
@@ -90,14 +90,14 @@ func fieldArguments(skip int) func(ctx context.Context, api *httpapi.Client, arg
 }
 
 // fieldList completes the fields of the entity that the first argument names.
-func fieldList(ctx context.Context, api *httpapi.Client, args []string) []string {
+func fieldList(ctx context.Context, api *client.Client, args []string) []string {
 	if len(args) == 0 {
 		return nil
 	}
 	return writable(ctx, api, args[0])
 }
 
-func writable(ctx context.Context, api *httpapi.Client, entity string) []string {
+func writable(ctx context.Context, api *client.Client, entity string) []string {
 	schema, err := api.Schema(ctx)
 	if err != nil || schema.Entity(entity) == nil {
 		return nil
@@ -112,9 +112,9 @@ func writable(ctx context.Context, api *httpapi.Client, entity string) []string 
 }
 
 // named completes with a field of all records of a system entity.
-func named(entity, field string) func(ctx context.Context, api *httpapi.Client, args []string) []string {
-	return func(ctx context.Context, api *httpapi.Client, _ []string) []string {
-		page, _, err := api.Page(ctx, entity, httpapi.Query{Limit: 200, Asked: httpapi.Asked{Fields: []string{field}}})
+func named(entity, field string) func(ctx context.Context, api *client.Client, args []string) []string {
+	return func(ctx context.Context, api *client.Client, _ []string) []string {
+		page, _, err := api.Page(ctx, entity, client.Query{Limit: 200, Asked: client.Asked{Fields: []string{field}}})
 		if err != nil {
 			return nil
 		}
@@ -127,14 +127,14 @@ func named(entity, field string) func(ctx context.Context, api *httpapi.Client, 
 }
 
 // grantNames complete a site and then territories.
-func grantNames(ctx context.Context, api *httpapi.Client, args []string) []string {
+func grantNames(ctx context.Context, api *client.Client, args []string) []string {
 	if len(args) == 0 {
 		return named("site", "name")(ctx, api, args)
 	}
 	return named("territory", "code")(ctx, api, args)
 }
 
-func (c *cli) completeFlag(cmd *cobra.Command, flag string, words func(ctx context.Context, api *httpapi.Client, args []string) []string) {
+func (c *cli) completeFlag(cmd *cobra.Command, flag string, words func(ctx context.Context, api *client.Client, args []string) []string) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, c.live(words)); err != nil {
 		panic(err) // the flag does not exist
 	}

@@ -11,9 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) conflictCommand() *cobra.Command {
@@ -22,7 +23,7 @@ func (c *cli) conflictCommand() *cobra.Command {
 }
 
 func (c *cli) conflictList() *cobra.Command {
-	var watch httpapi.Watch
+	var watch client.Watch
 	var detailed bool
 	limit := 100
 	cmd := &cobra.Command{Use: "list", Short: "List what waits for a person, newest first", Args: want()}
@@ -62,10 +63,10 @@ func (c *cli) conflictList() *cobra.Command {
 }
 
 // attentionItems reads pages until there are limit items.
-func attentionItems(ctx context.Context, api *httpapi.Client, watch httpapi.Watch, limit int) (items []httpapi.Attention, more bool, err error) {
+func attentionItems(ctx context.Context, cl *client.Client, watch client.Watch, limit int) (items []api.Attention, more bool, err error) {
 	for {
 		watch.Limit = min(limit-len(items), 1000)
-		page, err := api.Attention(ctx, watch)
+		page, err := cl.Attention(ctx, watch)
 		if err != nil {
 			return nil, false, err
 		}
@@ -77,7 +78,7 @@ func attentionItems(ctx context.Context, api *httpapi.Client, watch httpapi.Watc
 	}
 }
 
-func attentionGrid(items []httpapi.Attention) *grid {
+func attentionGrid(items []api.Attention) *grid {
 	g := columns("id", "kind", "since", "about", "field", "message")
 	g.whole = true
 	for _, a := range items {
@@ -87,7 +88,7 @@ func attentionGrid(items []httpapi.Attention) *grid {
 }
 
 // withStatus says beside each item whether it is settled.
-func withStatus(items []httpapi.Attention) *grid {
+func withStatus(items []api.Attention) *grid {
 	g := attentionGrid(items)
 	g.names = slices.Insert(g.names, 2, "status")
 	for i, a := range items {
@@ -114,8 +115,8 @@ func (c *cli) conflictShow() *cobra.Command {
 	}}
 }
 
-func openItems(ctx context.Context, api *httpapi.Client, _ []string) []string {
-	page, err := api.Attention(ctx, httpapi.Watch{})
+func openItems(ctx context.Context, api *client.Client, _ []string) []string {
+	page, err := api.Attention(ctx, client.Watch{})
 	if err != nil {
 		return nil
 	}
@@ -127,7 +128,7 @@ func openItems(ctx context.Context, api *httpapi.Client, _ []string) []string {
 }
 
 // tell writes an item in words.
-func tell(w io.Writer, a httpapi.Attention, nodes []httpapi.NodeText) {
+func tell(w io.Writer, a api.Attention, nodes []api.NodeText) {
 	say := func(format string, args ...any) { fmt.Fprintln(w, visible(fmt.Sprintf(format, args...))) }
 	about := strings.TrimSpace(a.Entity + " " + a.Title)
 	say("%s, %s: %s", a.Kind, a.Status, a.Message)
@@ -178,8 +179,8 @@ func words(s, otherwise string) string {
 }
 
 // sideWords says what, who, where and when.
-func sideWords(s crm.Side, nodes []httpapi.NodeText) string {
-	it := httpapi.Item{Fields: map[string]json.RawMessage{"": s.Value}}
+func sideWords(s crm.Side, nodes []api.NodeText) string {
+	it := api.Item{Fields: map[string]json.RawMessage{"": s.Value}}
 	out := words(it.Text(""), "(empty)")
 	if s.Actor != "" {
 		out += ", by " + s.Actor
@@ -194,8 +195,8 @@ func sideWords(s crm.Side, nodes []httpapi.NodeText) string {
 }
 
 // place names a node by its site and city.
-func place(n crm.NodeID, nodes []httpapi.NodeText) string {
-	i := slices.IndexFunc(nodes, func(t httpapi.NodeText) bool { return t.Node == n })
+func place(n crm.NodeID, nodes []api.NodeText) string {
+	i := slices.IndexFunc(nodes, func(t api.NodeText) bool { return t.Node == n })
 	if i < 0 {
 		return fmt.Sprintf("node %d", n)
 	}
@@ -213,7 +214,7 @@ func opWords(op crm.OpText) string {
 		out += " into " + op.Into
 	}
 	for _, name := range names {
-		it := httpapi.Item{Fields: op.Fields}
+		it := api.Item{Fields: op.Fields}
 		out += fmt.Sprintf(" %s=%q", name, it.Text(name))
 	}
 	return out
@@ -244,9 +245,9 @@ func (c *cli) conflictResolve() *cobra.Command {
 		if len(args) > 1 && take != "apply" {
 			return usage(args[1], "fields go with --take apply")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			m, err := c.settleItem(ctx, api, args, take, w)
-			e := httpapi.Edited{Written: m.Written, Mark: m.Mark}
+			e := client.Edited{Written: m.Written, Mark: m.Mark}
 			if len(m.Items) > 0 {
 				e.Item = m.Items[0]
 			}
@@ -257,17 +258,17 @@ func (c *cli) conflictResolve() *cobra.Command {
 }
 
 // settleItem resolves the item args[0], with the fields that follow it.
-func (c *cli) settleItem(ctx context.Context, api *httpapi.Client, args []string, take string, w httpapi.Wait) (httpapi.Mutated, error) {
+func (c *cli) settleItem(ctx context.Context, api *client.Client, args []string, take string, w client.Wait) (client.Mutated, error) {
 	if len(args) == 1 {
 		return api.Resolve(ctx, args[0], take, w)
 	}
 	a, err := api.AttentionItem(ctx, args[0])
 	if err != nil {
-		return httpapi.Mutated{}, err
+		return client.Mutated{}, err
 	}
 	fields, err := c.fields(ctx, api, &fieldsFlag{}, a.Entity, args[1:], nil)
 	if err != nil {
-		return httpapi.Mutated{}, err
+		return client.Mutated{}, err
 	}
 	return api.Apply(ctx, args[0], fields, w)
 }

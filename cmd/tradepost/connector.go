@@ -13,9 +13,10 @@ import (
 
 	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 const connectorDays = 90 // that a connector lasts unless somebody says otherwise
@@ -68,7 +69,7 @@ the connector a role of its own, which sees only what the program needs.`,
 		if len(roles) == 0 {
 			return usage("connector add", "say what it may do, as --role erp")
 		}
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
@@ -77,14 +78,14 @@ the connector a role of its own, which sees only what the program needs.`,
 			return err
 		}
 		now := c.now().UTC()
-		fields := httpapi.Fields{"name": args[0], "roles": roles, "until": now.AddDate(0, 0, days), "idle_days": idle, "started": now, "token_hash": hash}
+		fields := api.Fields{"name": args[0], "roles": roles, "until": now.AddDate(0, 0, days), "idle_days": idle, "started": now, "token_hash": hash}
 		if site != "" {
 			fields["site"] = site
 		}
 		if len(from) > 0 {
 			fields["addresses"] = from
 		}
-		if _, err := api.Create(cmd.Context(), "connector", fields, 0); err != nil {
+		if _, err := cl.Create(cmd.Context(), "connector", fields, 0); err != nil {
 			return err
 		}
 		return c.printToken(args[0], token)
@@ -99,37 +100,37 @@ func (c *cli) connectorList() *cobra.Command {
 }
 
 // connectorNamed finds a connector.
-func connectorNamed(ctx context.Context, api *httpapi.Client, name string) (httpapi.Item, error) {
-	page, _, err := api.Page(ctx, "connector", httpapi.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
+func connectorNamed(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
+	page, _, err := cl.Page(ctx, "connector", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err == nil && len(page.Items) == 0 {
 		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such connector; tradepost connector list shows them"}
 	}
 	if err != nil {
-		return httpapi.Item{}, err
+		return api.Item{}, err
 	}
 	return page.Items[0], nil
 }
 
 // ofConnector makes a command of one connector.
-func (c *cli) ofConnector(cmd *cobra.Command, run func(ctx context.Context, api *httpapi.Client, it httpapi.Item) error) *cobra.Command {
+func (c *cli) ofConnector(cmd *cobra.Command, run func(ctx context.Context, cl *client.Client, it api.Item) error) *cobra.Command {
 	name, _, _ := strings.Cut(cmd.Use, " ")
 	cmd.Use, cmd.Args, cmd.ValidArgsFunction = name+" NAME", want("NAME"), c.live(named("connector", "name"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		it, err := connectorNamed(cmd.Context(), api, args[0])
+		it, err := connectorNamed(cmd.Context(), cl, args[0])
 		if err != nil {
 			return err
 		}
-		return run(cmd.Context(), api, it)
+		return run(cmd.Context(), cl, it)
 	}
 	return cmd
 }
 
 func (c *cli) connectorShow() *cobra.Command {
-	return c.ofConnector(&cobra.Command{Use: "show", Short: "Show a connector, without its token"}, func(_ context.Context, _ *httpapi.Client, it httpapi.Item) error {
+	return c.ofConnector(&cobra.Command{Use: "show", Short: "Show a connector, without its token"}, func(_ context.Context, _ *client.Client, it api.Item) error {
 		for _, secret := range []string{"token_hash", "old_token_hash"} {
 			delete(it.Fields, secret)
 		}
@@ -147,17 +148,17 @@ func (c *cli) connectorRotate() *cobra.Command {
 		Long: `Print a new token of a connector. The old one is taken for a day, or as long as you say,
 so that the program need not stop. If it was stolen, say --grace 0s.`}
 	cmd.Flags().DurationVar(&grace, "grace", grace, "how long the old token is taken")
-	return c.ofConnector(cmd, func(ctx context.Context, api *httpapi.Client, it httpapi.Item) error {
+	return c.ofConnector(cmd, func(ctx context.Context, cl *client.Client, it api.Item) error {
 		token, hash, err := newConnectorToken()
 		if err != nil {
 			return err
 		}
 		now := c.now().UTC()
-		rotated := httpapi.Fields{"token_hash": hash, "old_token_hash": it.Text("token_hash"), "old_until": now.Add(grace), "started": now}
+		rotated := api.Fields{"token_hash": hash, "old_token_hash": it.Text("token_hash"), "old_until": now.Add(grace), "started": now}
 		if grace <= 0 {
 			rotated["old_token_hash"], rotated["old_until"] = nil, nil
 		}
-		if _, err := api.Patch(ctx, "connector", it.ID, it.Token, rotated, 0); err != nil {
+		if _, err := cl.Patch(ctx, "connector", it.ID, it.Token, rotated, 0); err != nil {
 			return err
 		}
 		return c.printToken(it.Text("name"), token)
@@ -165,8 +166,8 @@ so that the program need not stop. If it was stolen, say --grace 0s.`}
 }
 
 func (c *cli) connectorStop() *cobra.Command {
-	return c.ofConnector(&cobra.Command{Use: "stop", Short: "Refuse a connector everywhere, within seconds"}, func(ctx context.Context, api *httpapi.Client, it httpapi.Item) error {
-		if _, err := api.Patch(ctx, "connector", it.ID, it.Token, httpapi.Fields{"active": false}, 0); err != nil {
+	return c.ofConnector(&cobra.Command{Use: "stop", Short: "Refuse a connector everywhere, within seconds"}, func(ctx context.Context, cl *client.Client, it api.Item) error {
+		if _, err := cl.Patch(ctx, "connector", it.ID, it.Token, api.Fields{"active": false}, 0); err != nil {
 			return err
 		}
 		return c.printDone("stopped", it.Text("name"))
@@ -177,9 +178,9 @@ func (c *cli) connectorStart() *cobra.Command {
 	var days int
 	cmd := &cobra.Command{Use: "start", Short: "Serve a connector again that was stopped, was idle or has ended"}
 	cmd.Flags().IntVar(&days, "days", connectorDays, fmt.Sprintf("how long it lasts from now on, at most %d", access.MaxConnectorDays))
-	return c.ofConnector(cmd, func(ctx context.Context, api *httpapi.Client, it httpapi.Item) error {
+	return c.ofConnector(cmd, func(ctx context.Context, cl *client.Client, it api.Item) error {
 		now := c.now().UTC()
-		if _, err := api.Patch(ctx, "connector", it.ID, it.Token, httpapi.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}, 0); err != nil {
+		if _, err := cl.Patch(ctx, "connector", it.ID, it.Token, api.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}, 0); err != nil {
 			return err
 		}
 		return c.printDone("started", it.Text("name"))
@@ -187,11 +188,11 @@ func (c *cli) connectorStart() *cobra.Command {
 }
 
 func (c *cli) connectorRemove() *cobra.Command {
-	return c.ofConnector(&cobra.Command{Use: "remove", Short: "Remove a connector for good"}, func(ctx context.Context, api *httpapi.Client, it httpapi.Item) error {
+	return c.ofConnector(&cobra.Command{Use: "remove", Short: "Remove a connector for good"}, func(ctx context.Context, cl *client.Client, it api.Item) error {
 		if err := c.confirm("remove the connector " + it.Text("name")); err != nil {
 			return err
 		}
-		if _, err := api.Delete(ctx, "connector", it.ID, it.Token, 0); err != nil {
+		if _, err := cl.Delete(ctx, "connector", it.ID, it.Token, 0); err != nil {
 			return err
 		}
 		return c.printDone("removed", it.Text("name"))

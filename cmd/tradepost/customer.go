@@ -8,8 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) customerCommand() *cobra.Command {
@@ -28,21 +29,21 @@ If the node sends no mail the link is printed: pass it on, and to nobody else.`,
 	}
 	cmd.Flags().BoolVar(&end, "end", false, "let them use it no more; who is signed in is out at once")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
 		if end {
-			if _, err := api.Patch(cmd.Context(), "contact", args[0], "", httpapi.Fields{"portal": false}, 0); err != nil {
+			if _, err := cl.Patch(cmd.Context(), "contact", args[0], "", api.Fields{"portal": false}, 0); err != nil {
 				return err
 			}
 			return c.printDone("ended the use of the portal by", args[0])
 		}
-		in, err := api.InviteCustomer(cmd.Context(), args[0])
+		in, err := cl.InviteCustomer(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return c.print(one(in), invited(api, in))
+		return c.print(one(in), invited(cl, in))
 	}
 	return cmd
 }
@@ -106,26 +107,26 @@ cases, feedback, and what happened last. A name may be begun only, as in search.
 }
 
 // customer finds the account or contact that the text means.
-func (c *cli) customer(ctx context.Context, api *httpapi.Client, text string, limit int) (httpapi.Overview, error) {
+func (c *cli) customer(ctx context.Context, cl *client.Client, text string, limit int) (api.Overview, error) {
 	if _, err := crm.ParseRecordID(text); err == nil {
-		o, _, err := api.Overview(ctx, "account", text, limit)
+		o, _, err := cl.Overview(ctx, "account", text, limit)
 		if crm.CodeOf(err) == crm.CodeNotFound {
-			o, _, err = api.Overview(ctx, "contact", text, limit)
+			o, _, err = cl.Overview(ctx, "contact", text, limit)
 		}
 		return o, err
 	}
-	hits, err := api.Search(ctx, text, []string{"account", "contact"}, 20)
+	hits, err := cl.Search(ctx, text, []string{"account", "contact"}, 20)
 	if err != nil {
-		return httpapi.Overview{}, err
+		return api.Overview{}, err
 	}
 	if exact := titled(hits, text); len(exact) == 1 {
 		hits = exact
 	}
 	switch len(hits) {
 	case 0:
-		return httpapi.Overview{}, &crm.Error{Code: crm.CodeNotFound, Item: text, Message: "no account and no contact here has these words"}
+		return api.Overview{}, &crm.Error{Code: crm.CodeNotFound, Item: text, Message: "no account and no contact here has these words"}
 	case 1:
-		o, _, err := api.Overview(ctx, hits[0].Entity, hits[0].ID, limit)
+		o, _, err := cl.Overview(ctx, hits[0].Entity, hits[0].ID, limit)
 		return o, err
 	}
 	g := columns("entity", "id", "title")
@@ -133,12 +134,12 @@ func (c *cli) customer(ctx context.Context, api *httpapi.Client, text string, li
 		g.add(h.Entity, h.ID, h.Title)
 	}
 	g.render(c.stderr)
-	return httpapi.Overview{}, usage(text, "%d customers may be meant; say more of the name, or the id", len(hits))
+	return api.Overview{}, usage(text, "%d customers may be meant; say more of the name, or the id", len(hits))
 }
 
 // titled returns the hits that are called just so, the accounts alone if there are some.
-func titled(hits []httpapi.Hit, text string) []httpapi.Hit {
-	var accounts, contacts []httpapi.Hit
+func titled(hits []api.Hit, text string) []api.Hit {
+	var accounts, contacts []api.Hit
 	for _, h := range hits {
 		switch {
 		case crm.FoldText(h.Title) != crm.FoldText(text):
@@ -155,7 +156,7 @@ func titled(hits []httpapi.Hit, text string) []httpapi.Hit {
 }
 
 // moneyOf writes an amount for people.
-func moneyOf(m httpapi.Money) string {
+func moneyOf(m api.Money) string {
 	if text, ok := moneyText([]byte(fmt.Sprintf(`{"amount":%q,"currency":%q}`, m.Amount, m.Currency))); ok {
 		return text
 	}

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // A customerSheet is an overview as people read it: who it is, and then a list after the
 // other, each only if there is something on it.
-type customerSheet struct{ httpapi.Overview }
+type customerSheet struct{ api.Overview }
 
 func (s customerSheet) write(w io.Writer) {
 	name := s.Record.Text("name")
@@ -49,7 +49,7 @@ func (s customerSheet) write(w io.Writer) {
 	sheetList(w, "what happened", s.Activities, shows{{"when", minute("at")}, {"kind", shown("kind")}, {"with", shown("contact")}, {"by", shown("owner")}, {"subject", shown("subject")}})
 }
 
-func owedText(o httpapi.Owed) string {
+func owedText(o api.Owed) string {
 	text := moneyOf(o.Balance)
 	if strings.Trim(o.Overdue.Amount, "0.") != "" {
 		text += ", of which " + moneyOf(o.Overdue) + " is overdue"
@@ -76,7 +76,7 @@ func (s customerSheet) orders(w io.Writer) {
 
 // itemsOf says what was ordered, and how far it is where that is neither nothing nor all:
 // "4 × Tuna net (1 shipped), 1 × Case".
-func itemsOf(lines []httpapi.Item) string {
+func itemsOf(lines []api.Item) string {
 	var out []string
 	for _, l := range lines {
 		text, all := l.Text("quantity")+" × "+cmp.Or(l.Text("product"), l.Text("description")), l.Text("quantity")
@@ -97,10 +97,10 @@ func itemsOf(lines []httpapi.Item) string {
 // shows are the columns of a list.
 type shows []struct {
 	name string
-	of   func(*httpapi.Item) string
+	of   func(*api.Item) string
 }
 
-func sheetList(w io.Writer, title string, list httpapi.Section[httpapi.Item], what shows) {
+func sheetList(w io.Writer, title string, list api.Section[api.Item], what shows) {
 	if len(list.Items) == 0 {
 		return
 	}
@@ -128,12 +128,12 @@ func head(w io.Writer, title string, more int) {
 	fmt.Fprintln(w)
 }
 
-func shown(field string) func(*httpapi.Item) string {
-	return func(it *httpapi.Item) string { return it.Text(field) }
+func shown(field string) func(*api.Item) string {
+	return func(it *api.Item) string { return it.Text(field) }
 }
 
-func sum(field string) func(*httpapi.Item) string {
-	return func(it *httpapi.Item) string {
+func sum(field string) func(*api.Item) string {
+	return func(it *api.Item) string {
 		if text, ok := moneyText(it.Fields[field]); ok {
 			return text
 		}
@@ -142,8 +142,8 @@ func sum(field string) func(*httpapi.Item) string {
 }
 
 // minute shortens an instant: 2026-11-21 12:00, in UTC.
-func minute(field string) func(*httpapi.Item) string {
-	return func(it *httpapi.Item) string {
+func minute(field string) func(*api.Item) string {
+	return func(it *api.Item) string {
 		t, err := time.Parse(time.RFC3339, it.Text(field))
 		if err != nil {
 			return it.Text(field)

@@ -11,9 +11,9 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/design"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // TestCustomizePage runs docs/customize.md from top to bottom.
@@ -123,7 +123,7 @@ func TestEntityForms(t *testing.T) {
 	if i < 0 || !all.Items[i].Own || all.Items[i].Fields != 1 {
 		t.Errorf("%+v", all.Items)
 	}
-	var made detail[httpapi.Designed]
+	var made detail[api.Designed]
 	must(t, json.Unmarshal([]byte(ok(t, d, "field", "add", "machine", "hours", "--kind", "integer", "-o", "json")), &made))
 	if c := made.Item.Changes; len(c) != 1 || c[0].Field != "hours" || made.Item.Version == 0 {
 		t.Errorf("%+v", made)

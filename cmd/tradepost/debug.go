@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/checkup"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/support"
@@ -103,7 +104,7 @@ func (c *cli) machineSources(s node.Settings) []support.Source {
 	}
 }
 
-func nodeSources(api *httpapi.Client, duration time.Duration) []support.Source {
+func nodeSources(api *client.Client, duration time.Duration) []support.Source {
 	profile := func(kind string) support.Source {
 		return support.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return api.Profile(ctx, kind, duration) })
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -18,7 +20,7 @@ import (
 type decommissionedText struct {
 	SchemaVersion int  `json:"schema_version"`
 	Stolen        bool `json:"stolen"`
-	httpapi.Held
+	api.Held
 }
 
 func (c *cli) nodeDecommission() *cobra.Command {
@@ -38,12 +40,12 @@ nothing that is entered from then on. Ask a master.`,
 	cmd.Flags().BoolVar(&force, "force", false, "also if it is not drained: edits that only it has are given up")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
-		api, n, err := c.namedNode(ctx, args[0])
+		cl, n, err := c.namedNode(ctx, args[0])
 		if err != nil {
 			return err
 		}
 		number := n.Node
-		it, err := replicaRecord(ctx, api, number)
+		it, err := replicaRecord(ctx, cl, number)
 		removed := stolen && crm.CodeOf(err) == crm.CodeGuard // before anybody knew who has it, or by this command, which was interrupted
 		if err != nil && !removed {
 			return err
@@ -56,21 +58,21 @@ nothing that is entered from then on. Ask a master.`,
 			return err
 		}
 		if !removed {
-			if _, err := api.Patch(ctx, "node", it.ID, it.Token, httpapi.Fields{"status": "removed"}, httpapi.Wait(httpapi.MaxWait)); err != nil {
+			if _, err := cl.Patch(ctx, "node", it.ID, it.Token, api.Fields{"status": "removed"}, client.Wait(httpapi.MaxWait)); err != nil {
 				return err
 			}
 		}
 		if stolen {
-			if _, err := api.RotateKeys(ctx, number); err != nil {
+			if _, err := cl.RotateKeys(ctx, number); err != nil {
 				return fmt.Errorf("the node is removed, but the keys are the old ones; do the same again: %w", err)
 			}
 		}
-		return c.printHeld(ctx, api, decommissionedText{SchemaVersion: schemaVersion, Stolen: stolen, Held: httpapi.Held{Node: number}})
+		return c.printHeld(ctx, cl, decommissionedText{SchemaVersion: schemaVersion, Stolen: stolen, Held: api.Held{Node: number}})
 	}
 	return cmd
 }
 
-func (c *cli) printHeld(ctx context.Context, api *httpapi.Client, t decommissionedText) (err error) {
+func (c *cli) printHeld(ctx context.Context, api *client.Client, t decommissionedText) (err error) {
 	if t.Held, err = api.Held(ctx, t.Node); err != nil {
 		return fmt.Errorf("the node is removed; what it held could not be listed: %w", err)
 	}

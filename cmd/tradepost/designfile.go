@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/design"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) entityApply() *cobra.Command {
@@ -42,7 +42,7 @@ tradepost entity export writes such a file.`,
 // readDesign reads a design from YAML, of which JSON is a part.
 func (c *cli) readDesign(name string) (design.Design, error) {
 	var d design.Design
-	b, err := c.input(name, httpapi.MaxBody)
+	b, err := c.input(name, api.MaxBody)
 	if err != nil {
 		return d, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
@@ -69,7 +70,7 @@ type desk struct {
 	failAt  int // the commit, counted from 1, that is refused as by a node that went away; 0: none
 	unready error
 	offline bool // outcomes are not known; set before any command runs
-	links   []httpapi.WanLink
+	links   []api.WanLink
 }
 
 func newDesk(tb testing.TB) *desk {
@@ -127,26 +128,26 @@ func (d *desk) serve() {
 			}
 			return s, nil
 		},
-		Outbox: func(context.Context) ([]httpapi.OutboxEntry, error) {
-			return []httpapi.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.patch", Bytes: 120, Ops: []crm.OpText{{Op: "patch", Entity: "account"}}}}, nil
+		Outbox: func(context.Context) ([]api.OutboxEntry, error) {
+			return []api.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.patch", Bytes: 120, Ops: []crm.OpText{{Op: "patch", Entity: "account"}}}}, nil
 		},
-		Check: func(ctx context.Context) (found []httpapi.Finding, err error) {
+		Check: func(ctx context.Context) (found []api.Finding, err error) {
 			err = d.base.View(func(tx *store.Tx) error {
 				list, err := tx.Check(ctx)
 				for _, f := range list {
-					found = append(found, httpapi.Finding{Kind: f.Bucket, Item: f.Item, Message: f.Detail})
+					found = append(found, api.Finding{Kind: f.Bucket, Item: f.Item, Message: f.Detail})
 				}
 				return err
 			})
 			return found, err
 		},
-		CreateToken: func(_ context.Context, site, role string, ttl time.Duration) (httpapi.JoinToken, error) {
-			return httpapi.JoinToken{Token: "tpj1.secret", Site: site, Role: role, Expires: noon.Add(ttl)}, nil
+		CreateToken: func(_ context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
+			return api.JoinToken{Token: "tpj1.secret", Site: site, Role: role, Expires: noon.Add(ttl)}, nil
 		},
 		Thaw: func(context.Context, string, crm.NodeID) error { return nil },
 		Peers: &httpapi.Peers{
-			List: func(context.Context) ([]httpapi.Peer, error) {
-				return []httpapi.Peer{{ID: "1", Address: "10.0.0.1:7401", Suffrage: "voter", Leader: true}}, nil
+			List: func(context.Context) ([]api.Peer, error) {
+				return []api.Peer{{ID: "1", Address: "10.0.0.1:7401", Suffrage: "voter", Leader: true}}, nil
 			},
 			Remove:   func(context.Context, string) error { return nil },
 			Transfer: func(context.Context, string) error { return nil },
@@ -157,16 +158,16 @@ func (d *desk) serve() {
 	ts := httptest.NewServer(s)
 	d.tb.Cleanup(ts.Close)
 	d.url = ts.URL
-	d.links = []httpapi.WanLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024}}
+	d.links = []api.WanLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024}}
 }
 
 // sign signs what the node tells, as a member that signer names.
 func (d *desk) sign(text string) ([]byte, error) { return d.signer.State(text) }
 
-func (d *desk) wan(context.Context) ([]httpapi.WanLink, error) {
+func (d *desk) wan(context.Context) ([]api.WanLink, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return append([]httpapi.WanLink(nil), d.links...), nil
+	return append([]api.WanLink(nil), d.links...), nil
 }
 
 func (d *desk) cut(cut bool) func(context.Context, string) error {

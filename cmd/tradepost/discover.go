@@ -11,16 +11,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // rediscover is how long commands go by the nodes that an earlier one was told of.
 const rediscover = time.Minute
 
 // failover lets commands on records go to another node if the one at addr does not serve.
-func (c *cli) failover(addr, token string) *httpapi.Failover {
-	f := &httpapi.Failover{Sticky: true, Tokens: c.otherTokens, Patience: c.timeout, Refresh: rediscover, Now: c.now, Moved: func(url string) {
+func (c *cli) failover(addr, token string) *client.Failover {
+	f := &client.Failover{Sticky: true, Tokens: c.otherTokens, Patience: c.timeout, Refresh: rediscover, Now: c.now, Moved: func(url string) {
 		if url != addr {
 			c.note("%s does not serve; %s answers in its place", addr, url)
 		}
@@ -102,7 +103,7 @@ func endpointGrid(nodes []discovery.Endpoint) *grid {
 func (c *cli) nodeSet() *cobra.Command {
 	var url string
 	var start, stop []string
-	change := httpapi.NodeChange{Services: map[discovery.Role]discovery.Service{}}
+	change := api.NodeChange{Services: map[discovery.Role]discovery.Service{}}
 	cmd := &cobra.Command{
 		Use: "set NODE", Short: "Give a node its address for clients, and start or stop its roles", Args: want("NODE"),
 		Long: `Say where clients reach a node, and start or stop roles while it runs. Clients send
@@ -129,11 +130,11 @@ their tokens to that address, so only an admin sets it, never the node. Ask a ma
 			}
 			change.Services[discovery.Role(role)] = discovery.Service{State: discovery.Off}
 		}
-		api, n, err := c.namedNode(cmd.Context(), args[0])
+		cl, n, err := c.namedNode(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		if _, err := api.ChangeNode(cmd.Context(), n.Node, change); err != nil {
+		if _, err := cl.ChangeNode(cmd.Context(), n.Node, change); err != nil {
 			return err
 		}
 		return c.printDone("changed", "node "+args[0])

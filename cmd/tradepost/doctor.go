@@ -18,8 +18,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/checkup"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -92,7 +92,7 @@ func portsOf(s node.Settings, master bool) (tcp, udp []string) {
 }
 
 // localClient is client with address and token of the node of these settings, where no others are named.
-func (c *cli) localClient(cmd *cobra.Command, s node.Settings) (*httpapi.Client, error) {
+func (c *cli) localClient(cmd *cobra.Command, s node.Settings) (*client.Client, error) {
 	if _, err := node.ReadAdminToken(s.Dir); err == nil && c.tokenFile == "" {
 		c.tokenFile = filepath.Join(s.Dir, "admin.token")
 	}
@@ -161,7 +161,7 @@ or soon will not.`,
 	return cmd
 }
 
-func (c *cli) examineNode(ctx context.Context, api *httpapi.Client) []checkup.Finding {
+func (c *cli) examineNode(ctx context.Context, api *client.Client) []checkup.Finding {
 	var status node.Status
 	if err := api.Status(ctx, &status); err != nil {
 		remedy := cmp.Or(remedies[crm.CodeOf(err)], "Start it, or name its address with --addr; its log says why it stopped.")
@@ -175,7 +175,7 @@ func (c *cli) examineNode(ctx context.Context, api *httpapi.Client) []checkup.Fi
 }
 
 // quorumFinding says how the masters are; it is of grade ill if one is not healthy.
-func quorumFinding(ctx context.Context, api *httpapi.Client, ill checkup.Grade) checkup.Finding {
+func quorumFinding(ctx context.Context, api *client.Client, ill checkup.Grade) checkup.Finding {
 	s, err := api.Autopilot(ctx)
 	f := checkup.Finding{Check: "quorum", Grade: checkup.Good, Found: quorumText(s)}
 	switch {

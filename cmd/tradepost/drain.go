@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // codeUnanswered is the code of an order that a node has not carried out in time.
@@ -26,18 +27,18 @@ const (
 )
 
 // namedNode returns the node of that number, as the one at --addr knows it.
-func (c *cli) namedNode(ctx context.Context, number string) (api *httpapi.Client, n httpapi.NodeText, err error) {
+func (c *cli) namedNode(ctx context.Context, number string) (cl *client.Client, n api.NodeText, err error) {
 	if n.Node, err = nodeNumber(number); err != nil {
 		return nil, n, err
 	}
-	if api, err = c.client(); err != nil {
+	if cl, err = c.client(); err != nil {
 		return nil, n, err
 	}
-	nodes, err := api.Nodes(ctx)
-	if i := slices.IndexFunc(nodes, func(o httpapi.NodeText) bool { return o.Node == n.Node }); i >= 0 {
-		return api, nodes[i], nil
+	nodes, err := cl.Nodes(ctx)
+	if i := slices.IndexFunc(nodes, func(o api.NodeText) bool { return o.Node == n.Node }); i >= 0 {
+		return cl, nodes[i], nil
 	}
-	return api, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node; tradepost node list shows them"}))
+	return cl, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node; tradepost node list shows them"}))
 }
 
 func (c *cli) nodeStatus() *cobra.Command {
@@ -55,7 +56,7 @@ its address for clients, how far a drain or restart is, and what it has said of 
 	}
 }
 
-func writeNodeStatus(w io.Writer, n httpapi.NodeText) {
+func writeNodeStatus(w io.Writer, n api.NodeText) {
 	line := func(name, text string) {
 		if text != "" {
 			fmt.Fprintf(w, "%-12s %s\n", name, visible(text))
@@ -120,17 +121,17 @@ Ending this command does not end the drain.`,
 	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "how long to wait")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
-		api, n, err := c.namedNode(ctx, args[0])
+		cl, n, err := c.namedNode(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		if n.ServiceText, err = api.Drain(ctx, n.Node, force); err != nil {
+		if n.ServiceText, err = cl.Drain(ctx, n.Node, force); err != nil {
 			return err
 		}
 		if detach {
 			return c.printDone("draining", "node "+args[0])
 		}
-		if _, err := c.awaitOrder(ctx, api, n, deadline, func(n httpapi.NodeText) discovery.Order { return n.Drain }); err != nil {
+		if _, err := c.awaitOrder(ctx, cl, n, deadline, func(n api.NodeText) discovery.Order { return n.Drain }); err != nil {
 			return err
 		}
 		return c.printDone("drained", "node "+args[0])
@@ -164,7 +165,7 @@ is back the masters take it for drained, and removing it would lose its new edit
 
 // awaitOrder returns the node once it has carried the order out. The master that is asked may be
 // away meanwhile: it may be that node.
-func (c *cli) awaitOrder(ctx context.Context, api *httpapi.Client, n httpapi.NodeText, deadline time.Duration, order func(httpapi.NodeText) discovery.Order) (httpapi.NodeText, error) {
+func (c *cli) awaitOrder(ctx context.Context, cl *client.Client, n api.NodeText, deadline time.Duration, order func(api.NodeText) discovery.Order) (api.NodeText, error) {
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
 	item, said := fmt.Sprintf("node %d", n.Node), ""
@@ -175,11 +176,11 @@ func (c *cli) awaitOrder(ctx context.Context, api *httpapi.Client, n httpapi.Nod
 				cmp.Or(said, "it has not answered: it is down or cut off"), n.Node)}
 		case <-time.After(orderPoll):
 		}
-		nodes, err := api.Nodes(ctx)
+		nodes, err := cl.Nodes(ctx)
 		if exitCode(err) == exitDenied {
 			return n, err
 		}
-		if i := slices.IndexFunc(nodes, func(o httpapi.NodeText) bool { return o.Node == n.Node }); i >= 0 {
+		if i := slices.IndexFunc(nodes, func(o api.NodeText) bool { return o.Node == n.Node }); i >= 0 {
 			n = nodes[i]
 		}
 		if v := n.Vitals; v != nil && n.Drain.Pending() && v.DrainWaits != "" && v.DrainWaits != said {

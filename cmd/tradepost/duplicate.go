@@ -8,9 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/match"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) duplicateCommand() *cobra.Command {
@@ -69,7 +70,7 @@ tradepost duplicate undo parts them again.`,
 	c.completeFlag(cmd, "take", fieldList)
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			return api.Merge(ctx, args[0], args[1], args[2], take, w)
 		})
 	}
@@ -84,7 +85,7 @@ func (c *cli) duplicateDismiss() *cobra.Command {
 duplicates any more, until the distinction that this makes is deleted.`,
 		Example: `  tradepost duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.Distinguish(ctx, args[0], args[1], args[2], w)
 			})
 		},
@@ -100,7 +101,7 @@ func (c *cli) duplicateUndo() *cobra.Command {
 		Long: `Part a record that was merged from the one that stayed. It comes back as it was,
 with what belonged to it. What anybody has changed since the merge stays so.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.Restore(ctx, args[0], args[1], w)
 			})
 		},
@@ -111,12 +112,12 @@ with what belonged to it. What anybody has changed since the merge stays so.`,
 
 // warnOfDuplicates tells whom a record that was just made may repeat. A node that cannot
 // say has not been asked for it.
-func (c *cli) warnOfDuplicates(ctx context.Context, api *httpapi.Client, entity string, fields httpapi.Fields) func(made httpapi.Edited) {
+func (c *cli) warnOfDuplicates(ctx context.Context, cl *client.Client, entity string, fields api.Fields) func(made client.Edited) {
 	if !slices.Contains(match.Entities, entity) {
-		return func(httpapi.Edited) {}
+		return func(client.Edited) {}
 	}
-	found, err := api.FindDuplicates(ctx, entity, fields)
-	return func(made httpapi.Edited) {
+	found, err := cl.FindDuplicates(ctx, entity, fields)
+	return func(made client.Edited) {
 		if err != nil || len(found.Items) == 0 || made.Item == nil {
 			return
 		}

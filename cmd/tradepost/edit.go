@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -23,28 +25,28 @@ func (f *waitFlag) register(cmd *cobra.Command) {
 
 // time returns how long to wait: less than the client itself waits for the
 // answer, and no longer than a node allows.
-func (f waitFlag) time(timeout time.Duration) (httpapi.Wait, error) {
+func (f waitFlag) time(timeout time.Duration) (client.Wait, error) {
 	switch f {
 	case "":
 		return 0, nil
 	case "decided":
-		return httpapi.Wait(min(timeout*9/10, httpapi.MaxWait)), nil
+		return client.Wait(min(timeout*9/10, httpapi.MaxWait)), nil
 	}
 	return 0, usage("--wait", "%q is not known; write --wait decided", string(f))
 }
 
 // writtenText is what a command that edits one record prints.
 type writtenText struct {
-	SchemaVersion int                  `json:"schema_version"`
-	Saved         string               `json:"saved"` // here or everywhere
-	Node          crm.NodeID           `json:"node"`
-	Seq           crm.Seq              `json:"seq"`
-	Outcome       *httpapi.OutcomeText `json:"outcome"`
-	Record        *httpapi.Item        `json:"record"`
+	SchemaVersion int              `json:"schema_version"`
+	Saved         string           `json:"saved"` // here or everywhere
+	Node          crm.NodeID       `json:"node"`
+	Seq           crm.Seq          `json:"seq"`
+	Outcome       *api.OutcomeText `json:"outcome"`
+	Record        *api.Item        `json:"record"`
 }
 
 // edit makes an edit and prints how far it came.
-func (c *cli) edit(cmd *cobra.Command, wait *waitFlag, do func(context.Context, *httpapi.Client, httpapi.Wait) (httpapi.Edited, error)) error {
+func (c *cli) edit(cmd *cobra.Command, wait *waitFlag, do func(context.Context, *client.Client, client.Wait) (client.Edited, error)) error {
 	w, err := wait.time(c.timeout)
 	if err != nil {
 		return err
@@ -65,7 +67,7 @@ func (c *cli) edit(cmd *cobra.Command, wait *waitFlag, do func(context.Context, 
 }
 
 // undecided is the error of an edit that waited for its outcome in vain.
-func undecided(w httpapi.Wait, outcome *httpapi.OutcomeText) error {
+func undecided(w client.Wait, outcome *api.OutcomeText) error {
 	if w == 0 || outcome != nil {
 		return nil
 	}
@@ -83,7 +85,7 @@ func (t writtenText) write(w io.Writer) {
 }
 
 // writeFate says how far an edit has come.
-func writeFate(w io.Writer, where string, node crm.NodeID, seq crm.Seq, outcome *httpapi.OutcomeText) {
+func writeFate(w io.Writer, where string, node crm.NodeID, seq crm.Seq, outcome *api.OutcomeText) {
 	fmt.Fprintf(w, "saved %s (node %d, seq %d)", where, node, seq)
 	if outcome != nil {
 		fmt.Fprintf(w, ": %s", cell(outcome.Kind))

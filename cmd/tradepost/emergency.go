@@ -5,7 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) emergencyCommand() *cobra.Command {
@@ -19,7 +20,7 @@ look at it.`,
 }
 
 func (c *cli) emergencyAsk() *cobra.Command {
-	var t httpapi.EmergencyText
+	var t api.EmergencyText
 	var wait waitFlag
 	cmd := &cobra.Command{
 		Use: "ask ROLE REASON", Short: "Ask for a role", Args: want("ROLE", "REASON"), ValidArgsFunction: c.live(named("right", "role")),
@@ -30,8 +31,8 @@ func (c *cli) emergencyAsk() *cobra.Command {
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t.Role, t.Reason = args[0], args[1]
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			return api.AskEmergency(ctx, t, w)
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			return cl.AskEmergency(ctx, t, w)
 		})
 	}
 	return cmd
@@ -42,7 +43,7 @@ func (c *cli) turnEmergency(verb, short string) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: want("ID")}
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			return api.TurnEmergency(ctx, args[0], verb, w)
 		})
 	}
@@ -55,7 +56,7 @@ func (c *cli) emergencyList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		page, _, err := api.Page(cmd.Context(), "emergency", httpapi.Query{Sort: "-until", Limit: 50})
+		page, _, err := api.Page(cmd.Context(), "emergency", client.Query{Sort: "-until", Limit: 50})
 		if err != nil {
 			return err
 		}

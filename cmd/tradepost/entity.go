@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/design"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) entityCommand() *cobra.Command {
@@ -197,7 +197,7 @@ func (c *cli) design(cmd *cobra.Command, d design.Design, dry bool, check func(*
 	return c.makeTrue(cmd.Context(), api, d, dry)
 }
 
-func (c *cli) makeTrue(ctx context.Context, api *httpapi.Client, d design.Design, dry bool) error {
+func (c *cli) makeTrue(ctx context.Context, api *client.Client, d design.Design, dry bool) error {
 	got, err := api.Design(ctx, d, dry)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/backup"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/datafile"
 	"github.com/tradepost-crm/tradepost/egress"
@@ -105,10 +106,11 @@ var exitCodes = map[crm.Code]int{
 	node.CodeMastersLive: exitFailed,
 	node.CodeNewerHere:   exitFailed,
 
-	httpapi.CodeNotServing:     exitUnavailable,
-	httpapi.CodeRestarting:     exitUnavailable,
-	httpapi.CodeOutcomeUnknown: exitDeadline,
-	codeUnanswered:             exitDeadline,
+	api.CodeNotServing:     exitUnavailable,
+	api.CodeRestarting:     exitUnavailable,
+	api.CodeOutcomeUnknown: exitDeadline,
+	api.CodeUnreadable:     exitFailed,
+	codeUnanswered:         exitDeadline,
 
 	httpapi.CodeTooMuch:   exitDenied,
 	httpapi.CodeLoad:      exitDeadline,
@@ -129,15 +131,15 @@ const (
 
 // remedies say what to do where the message of a code cannot know.
 var remedies = map[crm.Code]string{
-	crm.CodeNoLeader:       "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
-	httpapi.CodeNotServing: "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
-	crm.CodeDeleted:        "`tradepost record restore` brings it back",
-	crm.CodeStale:          "the node is behind or cut off; `tradepost status` says how far",
-	crm.CodeTimeout:        "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
-	crm.CodeUnauthorized:   "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
-	crm.CodeInternal:       "the node's log tells more",
-	node.CodeNewerHere:     "--" + giveUpFlag + " does it all the same: " + giveUpHelp,
-	node.CodeMastersLive:   "--" + abandonFlag + " does it all the same: " + abandonHelp,
+	crm.CodeNoLeader:     "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
+	api.CodeNotServing:   "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
+	crm.CodeDeleted:      "`tradepost record restore` brings it back",
+	crm.CodeStale:        "the node is behind or cut off; `tradepost status` says how far",
+	crm.CodeTimeout:      "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
+	crm.CodeUnauthorized: "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
+	crm.CodeInternal:     "the node's log tells more",
+	node.CodeNewerHere:   "--" + giveUpFlag + " does it all the same: " + giveUpHelp,
+	node.CodeMastersLive: "--" + abandonFlag + " does it all the same: " + abandonHelp,
 }
 
 // unreachable is the remedy where the node at --addr did not answer.

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 // formatLines is the format of an export with -o json.
 const formatLines = "jsonl"
 
 func (c *cli) exportCommand() *cobra.Command {
-	var x httpapi.Export
+	var x client.Export
 	var safe bool
 	cmd := &cobra.Command{
 		Use: "export ENTITY", Short: "Write records as CSV, a workbook, vCards, a calendar or JSON lines", Args: want("ENTITY"), ValidArgsFunction: c.live(entityNames),

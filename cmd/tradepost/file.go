@@ -6,7 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) fileCommand() *cobra.Command {
@@ -23,14 +24,14 @@ func (c *cli) fileAdd() *cobra.Command {
 		Use: "add ENTITY ID PATH...", Short: "Attach files to a record; after a break it goes on where it was", Args: cobra.MinimumNArgs(3), ValidArgsFunction: c.live(entityNames),
 		Example: "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := c.client()
+			cl, err := c.client()
 			if err != nil {
 				return err
 			}
-			var out []httpapi.Stored
+			var out []api.Stored
 			g := columns("id", "name", "bytes")
 			for _, path := range args[2:] {
-				stored, err := c.attach(cmd.Context(), api, args[0], args[1], path)
+				stored, err := c.attach(cmd.Context(), cl, args[0], args[1], path)
 				if err != nil {
 					return err
 				}
@@ -42,17 +43,17 @@ func (c *cli) fileAdd() *cobra.Command {
 	}
 }
 
-func (c *cli) attach(ctx context.Context, api *httpapi.Client, entity, id, path string) (httpapi.Stored, error) {
+func (c *cli) attach(ctx context.Context, cl *client.Client, entity, id, path string) (api.Stored, error) {
 	f, err := c.open(path)
 	if err != nil {
-		return httpapi.Stored{}, err
+		return api.Stored{}, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return httpapi.Stored{}, err
+		return api.Stored{}, err
 	}
-	return api.Attach(ctx, entity, id, httpapi.FileHead{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
+	return cl.Attach(ctx, entity, id, client.FileHead{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
 }
 
 func (c *cli) fileList() *cobra.Command {

@@ -7,8 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) quoteCommand() *cobra.Command {
@@ -19,7 +20,7 @@ lines, prices, discounts and taxes. The quote is closed as accepted. The fields 
 the order's. If another branch does the same meanwhile there is one order still.`,
 		example: `  tradepost quote order QUO-LISBON-000042
   tradepost quote order QUO-LISBON-000042 required_date=2026-12-01 purchase_order=4711`,
-		do: (*httpapi.Client).Order,
+		do: (*client.Client).Order,
 	}))
 }
 
@@ -30,7 +31,7 @@ func (c *cli) invoiceCommand() *cobra.Command {
 back yet. The fields are the credit note's.`,
 		example: `  tradepost invoice credit INV-LISBON-000042
   tradepost invoice credit INV-LISBON-000042 --line 2 --line 1=3 description="Torn"`,
-		do: (*httpapi.Client).Credit,
+		do: (*client.Client).Credit,
 	}))
 }
 
@@ -42,7 +43,7 @@ fields are the shipment's; with status=ready the goods do not leave yet. The ord
 is shipped once all of it has left.`,
 		example: `  tradepost order ship ORD-LISBON-000042 carrier=CTT tracking_number=RR123456785PT
   tradepost order ship ORD-LISBON-000042 --line 1=3 --line 2`,
-		do: (*httpapi.Client).Ship,
+		do: (*client.Client).Ship,
 	})
 }
 
@@ -54,7 +55,7 @@ The fields are the invoice's; with status=draft it is not issued yet. Freight st
 in the first invoice.`,
 		example: `  tradepost order invoice ORD-LISBON-000042 due_date=2026-12-31
   tradepost order invoice ORD-LISBON-000042 --shipped`,
-		do: (*httpapi.Client).Invoice,
+		do: (*client.Client).Invoice,
 	})
 }
 
@@ -62,12 +63,12 @@ in the first invoice.`,
 type followUp struct {
 	verb, from, made     string
 	short, long, example string
-	do                   func(*httpapi.Client, context.Context, string, httpapi.FollowUpText, httpapi.Wait) (httpapi.Mutated, error)
+	do                   func(*client.Client, context.Context, string, api.FollowUpText, client.Wait) (client.Mutated, error)
 }
 
 func (c *cli) followUp(f followUp) *cobra.Command {
 	var lines []string
-	var what httpapi.FollowUpText
+	var what api.FollowUpText
 	var wait waitFlag
 	source := strings.ToUpper(f.from)
 	cmd := &cobra.Command{Use: f.verb + " " + source + " [FIELD=VALUE...]", Short: f.short, Long: f.long, Example: f.example, Args: want(source, "[FIELD=VALUE...]")}
@@ -81,35 +82,35 @@ func (c *cli) followUp(f followUp) *cobra.Command {
 		if what.Lines, err = portions(lines); err != nil {
 			return err
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			id, err := keyed(ctx, api, f.from, "number", args[0])
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			id, err := keyed(ctx, cl, f.from, "number", args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			if len(args) > 1 {
-				if what.Fields, err = c.fields(ctx, api, &fieldsFlag{}, f.made, args[1:], nil); err != nil {
-					return httpapi.Edited{}, err
+				if what.Fields, err = c.fields(ctx, cl, &fieldsFlag{}, f.made, args[1:], nil); err != nil {
+					return client.Edited{}, err
 				}
 			}
-			got, err := f.do(api, ctx, id.String(), what, w)
+			got, err := f.do(cl, ctx, id.String(), what, w)
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			return httpapi.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
+			return client.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
 		})
 	}
 	return cmd
 }
 
 // portions reads 2, 2=5 and 2-40.
-func portions(lines []string) (httpapi.Fields, error) {
-	var out httpapi.Fields
+func portions(lines []string) (api.Fields, error) {
+	var out api.Fields
 	add := func(line string, quantity any) error {
 		if _, twice := out[line]; twice {
 			return usage("--line", "line %s is named twice", line)
 		}
 		if out == nil {
-			out = httpapi.Fields{}
+			out = api.Fields{}
 		}
 		out[line] = quantity
 		return nil

@@ -7,7 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) gossipCommand() *cobra.Command {
@@ -19,7 +20,7 @@ func (c *cli) gossipCommand() *cobra.Command {
 removed. All nodes install it, use it after two minutes, and remove the old one three
 minutes later. A node that is away fetches it when it is back. Ask any master.`,
 		Args: want(),
-		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+		RunE: c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
 			if err := api.RotateGossipKey(ctx); err != nil {
 				return err
 			}
@@ -29,15 +30,15 @@ minutes later. A node that is away fetches it when it is back. Ask any master.`,
 	return grouped(&cobra.Command{Use: "gossip", Short: "The members and keys of gossip"}, members, keys, rotate)
 }
 
-func (c *cli) gossipOf(ctx context.Context, api *httpapi.Client) (httpapi.Gossip, error) {
-	gossip, err := api.Gossip(ctx)
+func (c *cli) gossipOf(ctx context.Context, cl *client.Client) (api.Gossip, error) {
+	gossip, err := cl.Gossip(ctx)
 	if err == nil && !gossip.On {
 		c.note("this node does not gossip; the setting listen.gossip turns that on")
 	}
 	return gossip, err
 }
 
-func (c *cli) gossipMembers(ctx context.Context, api *httpapi.Client, _ []string) error {
+func (c *cli) gossipMembers(ctx context.Context, api *client.Client, _ []string) error {
 	gossip, err := c.gossipOf(ctx, api)
 	if err != nil {
 		return err
@@ -53,7 +54,7 @@ func (c *cli) gossipMembers(ctx context.Context, api *httpapi.Client, _ []string
 	return c.print(list(gossip.Members), g.render)
 }
 
-func (c *cli) gossipKeys(ctx context.Context, api *httpapi.Client, _ []string) error {
+func (c *cli) gossipKeys(ctx context.Context, api *client.Client, _ []string) error {
 	gossip, err := c.gossipOf(ctx, api)
 	if err != nil {
 		return err

@@ -16,14 +16,13 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/jobs"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // importFlags are what the flags of an import say.
 type importFlags struct {
-	spec   datafile.Spec
+	spec   api.ImportSpec
 	dryRun bool
 	resume bool
 	detach bool
@@ -113,7 +112,7 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.BoolVar(&s.SkipDoubles, "skip-doubles", false, "leave out rows of accounts, contacts and leads that are there under another key, beyond doubt")
 	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "leave out rows in which this column is empty")
 	f.StringArrayVar(&s.Skip, "skip", nil, `"Header=cell": leave out rows with this cell, in which * stands for anything`)
-	f.StringVar(&s.Mode, "mode", datafile.Upsert, "create, upsert or update")
+	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "create, upsert or update")
 	f.StringVar(&s.Currency, "currency", "", "currency of amounts that name none, such as EUR")
 	f.StringVar(&s.Encoding, "encoding", "", "encoding of the file, such as windows-1252 (default: UTF-8, or what a byte order mark says, or windows-1252)")
 	f.StringVar(&s.Dates, "dates", "", "order of day, month and year where dates do not begin with the year: dmy or mdy (default: as the file shows)")
@@ -124,9 +123,9 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.BoolVar(&o.dryRun, "dry-run", false, "only say what would be done")
 	f.BoolVar(&o.resume, "resume", false, "continue an import that was interrupted")
 	f.BoolVar(&o.detach, "detach", false, "leave the import to the node once it has begun")
-	complete(cmd, "mode", datafile.Create, datafile.Upsert, datafile.Update)
-	complete(cmd, "dates", datafile.DayFirst, datafile.MonthFirst, datafile.YearFirst)
-	complete(cmd, "decimals", datafile.Point, datafile.Comma)
+	complete(cmd, "mode", api.ImportCreate, api.ImportUpsert, api.ImportUpdate)
+	complete(cmd, "dates", api.DayFirst, api.MonthFirst, api.YearFirst)
+	complete(cmd, "decimals", api.DecimalPoint, api.DecimalComma)
 }
 
 // importFile has the node import a file, and follows it.
@@ -163,33 +162,33 @@ func (c *cli) importFile(ctx context.Context, o *importFlags, name string) error
 }
 
 // beginImport uploads the file and has it imported.
-func (c *cli) beginImport(ctx context.Context, api *httpapi.Client, o *importFlags, name string) (jobs.Job, error) {
+func (c *cli) beginImport(ctx context.Context, cl *client.Client, o *importFlags, name string) (api.Job, error) {
 	if !o.dryRun {
 		if err := c.remove(failedName(name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // tells of an earlier import
-			return jobs.Job{}, failed("import", failedName(name), err)
+			return api.Job{}, failed("import", failedName(name), err)
 		}
 	}
 	f, err := c.open(name)
 	if err != nil {
-		return jobs.Job{}, failed("import", name, err)
+		return api.Job{}, failed("import", name, err)
 	}
 	defer f.Close()
-	job, err := api.Upload(ctx, filepath.Base(name), f)
+	job, err := cl.Upload(ctx, filepath.Base(name), f)
 	if err != nil {
 		return job, err
 	}
-	began, err := api.Import(ctx, job.ID, o.spec, o.dryRun)
+	began, err := cl.Import(ctx, job.ID, o.spec, o.dryRun)
 	if err != nil {
-		return job, errors.Join(err, api.RemoveJob(context.WithoutCancel(ctx), job.ID))
+		return job, errors.Join(err, cl.RemoveJob(context.WithoutCancel(ctx), job.ID))
 	}
-	return began, c.tellStopped(ctx, api, began)
+	return began, c.tellStopped(ctx, cl, began)
 }
 
 // tellStopped says that an earlier import of the same file could go on instead.
-func (c *cli) tellStopped(ctx context.Context, api *httpapi.Client, job jobs.Job) error {
-	list, err := api.Jobs(ctx)
+func (c *cli) tellStopped(ctx context.Context, cl *client.Client, job api.Job) error {
+	list, err := cl.Jobs(ctx)
 	for _, old := range list {
-		if old.ID != job.ID && !job.DryRun && old.State == jobs.Stopped && old.File.SHA256 == job.File.SHA256 && sameSpec(old.Spec, job.Spec) {
+		if old.ID != job.ID && !job.DryRun && old.State == api.JobStopped && old.File.SHA256 == job.File.SHA256 && sameSpec(old.Spec, job.Spec) {
 			c.note("an earlier import of this file stopped after %d rows; this one starts over, --resume would continue", old.Counts.Rows())
 			break
 		}
@@ -197,34 +196,34 @@ func (c *cli) tellStopped(ctx context.Context, api *httpapi.Client, job jobs.Job
 	return err
 }
 
-func sameSpec(a, b datafile.Spec) bool {
+func sameSpec(a, b api.ImportSpec) bool {
 	x, errX := json.Marshal(a)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y)
 }
 
 // resumeImport finds the import of the file that was interrupted last, and continues it.
-func (c *cli) resumeImport(ctx context.Context, api *httpapi.Client, o *importFlags, name string) (jobs.Job, error) {
-	list, err := api.Jobs(ctx)
+func (c *cli) resumeImport(ctx context.Context, cl *client.Client, o *importFlags, name string) (api.Job, error) {
+	list, err := cl.Jobs(ctx)
 	if err != nil {
-		return jobs.Job{}, err
+		return api.Job{}, err
 	}
-	i := slices.IndexFunc(list, func(j jobs.Job) bool {
-		return j.State == jobs.Stopped && !j.DryRun && j.Undo == nil && j.File.Name == filepath.Base(name)
+	i := slices.IndexFunc(list, func(j api.Job) bool {
+		return j.State == api.JobStopped && !j.DryRun && j.Undo == nil && j.File.Name == filepath.Base(name)
 	})
 	if i < 0 {
-		return jobs.Job{}, usage("--resume", "no import of %s was interrupted at this node; `tradepost job list` shows those it has", filepath.Base(name))
+		return api.Job{}, usage("--resume", "no import of %s was interrupted at this node; `tradepost job list` shows those it has", filepath.Base(name))
 	}
 	hash, err := c.hash(name)
 	switch {
 	case err != nil:
-		return jobs.Job{}, err
+		return api.Job{}, err
 	case hash != list[i].File.SHA256:
-		return jobs.Job{}, usage("--resume", "%s has changed since the import began; import it without --resume, which makes no record twice", name)
+		return api.Job{}, usage("--resume", "%s has changed since the import began; import it without --resume, which makes no record twice", name)
 	case !sameSpec(list[i].Spec, o.spec):
-		return jobs.Job{}, usage("--resume", "the import began with another entity or other flags; repeat that command, or leave --resume out to start over")
+		return api.Job{}, usage("--resume", "the import began with another entity or other flags; repeat that command, or leave --resume out to start over")
 	}
-	return api.TurnJob(ctx, list[i].ID, "resume")
+	return cl.TurnJob(ctx, list[i].ID, "resume")
 }
 
 func (c *cli) hash(name string) (string, error) {
@@ -243,7 +242,7 @@ func (c *cli) hash(name string) (string, error) {
 func failedName(name string) string { return name + ".failed.csv" }
 
 // tellFinding says how the file was understood, where a person may know better.
-func (c *cli) tellFinding(job jobs.Job, name string) {
+func (c *cli) tellFinding(job api.Job, name string) {
 	if job.Found == nil {
 		return
 	}
@@ -263,7 +262,7 @@ func (c *cli) tellFinding(job jobs.Job, name string) {
 }
 
 // follow shows how far a job is until it ends. Being interrupted stops the job.
-func (c *cli) follow(ctx context.Context, api *httpapi.Client, job jobs.Job) (jobs.Job, error) {
+func (c *cli) follow(ctx context.Context, cl *client.Client, job api.Job) (api.Job, error) {
 	rows := 0
 	if job.Found != nil {
 		rows = job.Found.Rows
@@ -271,9 +270,9 @@ func (c *cli) follow(ctx context.Context, api *httpapi.Client, job jobs.Job) (jo
 	bar := c.bar(rows)
 	defer bar.Finish()
 	for job.State.Active() {
-		next, err := api.Job(ctx, job.ID, followEvery)
+		next, err := cl.Job(ctx, job.ID, followEvery)
 		if ctx.Err() != nil {
-			if _, err := api.TurnJob(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
+			if _, err := cl.TurnJob(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
 				return job, err
 			}
 			ctx = context.WithoutCancel(ctx)

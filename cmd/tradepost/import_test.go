@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/tradepost-crm/tradepost/datafile"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // csvIn writes a file into a directory of its own.
@@ -68,7 +68,7 @@ func TestImportOnlyWrongRowsFail(t *testing.T) {
 	b.WriteString("K9,Account 9 again,7,hot,\n,No key,1,,\nK300,Too,many,cells,,\nK301,short\nK302,,1,hot,\n")
 	name := csvIn(t, b.String())
 	got := counted(t, d, exitFailed, "account", name)
-	want := datafile.Counts{Created: 247, Updated: 1, Failed: 7}
+	want := api.Counts{Created: 247, Updated: 1, Failed: 7}
 	if diff := cmp.Diff(want, got.Counts); diff != "" {
 		t.Error(diff)
 	}
@@ -114,7 +114,7 @@ func TestImportOffline(t *testing.T) {
 		t.Errorf("the import:\n%s", out)
 	}
 	got := counted(t, d, exitFailed, "account", csvIn(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
-	if want := (datafile.Counts{Created: 1, Failed: 1, Pending: 1}); got.Counts != want {
+	if want := (api.Counts{Created: 1, Failed: 1, Pending: 1}); got.Counts != want {
 		t.Errorf("%+v, want %+v", got.Counts, want)
 	}
 	if out := ok(t, d, "job", "show", "2"); !strings.Contains(out, "1 created, 0 updated, 0 unchanged, 1 failed") || !strings.Contains(out, "await the masters: 1") {
@@ -135,24 +135,24 @@ func TestImportModes(t *testing.T) {
 	d := newDesk(t)
 	first := csvIn(t, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,\n")
 	second := csvIn(t, "external_id,name,phone\na,Acme,NULL\nB,Bolt,\nC,Cog,\n")
-	if got := counted(t, d, exitOK, "account", first, "--mode", "create").Counts; got != (datafile.Counts{Created: 2}) {
+	if got := counted(t, d, exitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Created: 2}) {
 		t.Errorf("create: %+v", got)
 	}
-	if got := counted(t, d, exitOK, "account", first, "--mode", "create").Counts; got != (datafile.Counts{Unchanged: 2}) {
+	if got := counted(t, d, exitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Unchanged: 2}) {
 		t.Errorf("create again: %+v", got)
 	}
-	if got := counted(t, d, exitFailed, "account", second, "--mode", "create", "--dry-run").Counts; got != (datafile.Counts{Created: 1, Unchanged: 1, Failed: 1}) {
+	if got := counted(t, d, exitFailed, "account", second, "--mode", "create", "--dry-run").Counts; got != (api.Counts{Created: 1, Unchanged: 1, Failed: 1}) {
 		t.Errorf("create, dry: %+v", got)
 	}
 	absent(t, second+".failed.csv")
-	if got := counted(t, d, exitFailed, "account", second, "--mode", "update").Counts; got != (datafile.Counts{Updated: 1, Unchanged: 1, Failed: 1}) {
+	if got := counted(t, d, exitFailed, "account", second, "--mode", "update").Counts; got != (api.Counts{Updated: 1, Unchanged: 1, Failed: 1}) {
 		t.Errorf("update: %+v", got)
 	}
 	out := ok(t, d, "record", "list", "account", "--fields", "external_id,name,phone", "--sort", "name")
 	if strings.Contains(out, "+47") || !strings.Contains(out, "a            Acme") {
 		t.Errorf("NULL does not clear, or the key was not found in another case:\n%s", out)
 	}
-	if got := counted(t, d, exitOK, "account", second).Counts; got != (datafile.Counts{Created: 1, Unchanged: 2}) {
+	if got := counted(t, d, exitOK, "account", second).Counts; got != (api.Counts{Created: 1, Unchanged: 2}) {
 		t.Errorf("upsert: %+v", got)
 	}
 	absent(t, second+".failed.csv")
@@ -161,10 +161,10 @@ func TestImportModes(t *testing.T) {
 func TestImportWithoutKey(t *testing.T) {
 	d := newDesk(t)
 	name := csvIn(t, "name\nAcme\nAcme\n")
-	if got := counted(t, d, exitOK, "account", name).Counts; got != (datafile.Counts{Created: 2}) {
+	if got := counted(t, d, exitOK, "account", name).Counts; got != (api.Counts{Created: 2}) {
 		t.Errorf("%+v", got)
 	}
-	if got := counted(t, d, exitOK, "account", name).Counts; got != (datafile.Counts{Unchanged: 2}) {
+	if got := counted(t, d, exitOK, "account", name).Counts; got != (api.Counts{Unchanged: 2}) {
 		t.Errorf("again: %+v", got)
 	}
 }
@@ -195,7 +195,7 @@ func TestImportResumes(t *testing.T) {
 				}
 			}
 			got := counted(t, d, exitFailed, "account", name, "--resume").Counts
-			if got != (datafile.Counts{Created: 446, Failed: 4}) {
+			if got != (api.Counts{Created: 446, Failed: 4}) {
 				t.Errorf("continued after commit %d: %+v", fail, got)
 			}
 			if n := strings.Count(read(t, name+".failed.csv"), "\n"); n != 5 {
@@ -251,7 +251,7 @@ func TestImportLinks(t *testing.T) {
 	if got := counted(t, d, exitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
 		t.Errorf("a number by itself makes no company: %+v", got)
 	}
-	if got := counted(t, d, exitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").Counts; got != (datafile.Counts{Created: 1, Linked: 1}) {
+	if got := counted(t, d, exitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").Counts; got != (api.Counts{Created: 1, Linked: 1}) {
 		t.Errorf("what the message says to do: %+v", got)
 	}
 }
@@ -261,10 +261,10 @@ func TestImportFindsWhoIsThere(t *testing.T) {
 	d := newDesk(t)
 	counted(t, d, exitOK, "contact", csvIn(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
 	fair := csvIn(t, "external_id,first_name,last_name,email\nF1,ANA,Silva,Ana@example.com\nF2,Eva,Dias,eva@example.com\n")
-	if got := counted(t, d, exitOK, "contact", fair, "--skip-doubles"); got.Counts != (datafile.Counts{Created: 1, Skipped: 1}) {
+	if got := counted(t, d, exitOK, "contact", fair, "--skip-doubles"); got.Counts != (api.Counts{Created: 1, Skipped: 1}) {
 		t.Errorf("left out: %+v", got)
 	}
-	if got := counted(t, d, exitOK, "contact", fair); got.Counts != (datafile.Counts{Created: 1, Unchanged: 1, Alike: 1}) {
+	if got := counted(t, d, exitOK, "contact", fair); got.Counts != (api.Counts{Created: 1, Unchanged: 1, Alike: 1}) {
 		t.Errorf("told of: %+v", got)
 	}
 }
@@ -273,10 +273,10 @@ func TestImportFindsWhoIsThere(t *testing.T) {
 func TestImportLinksWithinAFile(t *testing.T) {
 	d := newDesk(t)
 	name := csvIn(t, "external_id,name,parent,Owned by\nA,Acme,,\nB,Bolt,A,\nC,Cog,B,\nD,Dock,,cog\n")
-	if got := counted(t, d, exitOK, "account", name, "--map", "Owned by=").Counts; got != (datafile.Counts{Created: 4}) {
+	if got := counted(t, d, exitOK, "account", name, "--map", "Owned by=").Counts; got != (api.Counts{Created: 4}) {
 		t.Errorf("by key: %+v", got)
 	}
-	if got := counted(t, newDesk(t), exitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").Counts; got != (datafile.Counts{Created: 4}) {
+	if got := counted(t, newDesk(t), exitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").Counts; got != (api.Counts{Created: 4}) {
 		t.Errorf("by name: %+v", got)
 	}
 }
@@ -307,7 +307,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if lines := ok(t, d, "export", "account", "-o", "json"); strings.Count(lines, "\n") != 1 || !json.Valid([]byte(lines)) {
 		t.Errorf("no JSON line:\n%s", lines)
 	}
-	if got := counted(t, d, exitOK, "account", csvIn(t, safe)).Counts; got != (datafile.Counts{Unchanged: 1}) {
+	if got := counted(t, d, exitOK, "account", csvIn(t, safe)).Counts; got != (api.Counts{Unchanged: 1}) {
 		t.Errorf("the same node takes its export as a change: %+v", got)
 	}
 	other := newDesk(t)
@@ -316,7 +316,7 @@ func TestExportRoundTrip(t *testing.T) {
 		t.Errorf("another node: %s", cmp.Diff(safe, got))
 	}
 	byID := ok(t, d, "export", "account", "--fields", "id,name,phone")
-	if got := counted(t, d, exitOK, "account", csvIn(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").Counts; got != (datafile.Counts{Updated: 1}) {
+	if got := counted(t, d, exitOK, "account", csvIn(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").Counts; got != (api.Counts{Updated: 1}) {
 		t.Errorf("by id: %+v", got)
 	}
 }
@@ -418,7 +418,7 @@ func TestWorkbookRoundTrip(t *testing.T) {
 	ok(t, d, "record", "create", "activity", "external_id=x", "kind=call", "at=2026-11-21T09:00:01Z", "done=true")
 	for _, entity := range []string{"account", "order", "activity"} {
 		name := fileIn(t, "export.xlsx", ok(t, d, "export", entity, "--format", "xlsx"))
-		if got := counted(t, d, exitOK, entity, name).Counts; got != (datafile.Counts{Unchanged: 1}) {
+		if got := counted(t, d, exitOK, entity, name).Counts; got != (api.Counts{Unchanged: 1}) {
 			t.Errorf("%s: the same node takes its export as a change: %+v", entity, got)
 		}
 		if entity == "order" { // its account is another record there

@@ -7,29 +7,28 @@ import (
 	"io"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/jobs"
 )
 
 type importText struct {
 	SchemaVersion int  `json:"schema_version"`
 	Job           int  `json:"job"`
 	DryRun        bool `json:"dry_run"`
-	datafile.Counts
-	Seconds    float64        `json:"seconds"` // since the job was told to run
-	Reasons    []jobs.Reason  `json:"reasons"` // why rows failed or were left out
-	FailedFile string         `json:"failed_file,omitempty"`
-	Failures   []jobs.Problem `json:"failures"` // the first of them
+	api.Counts
+	Seconds    float64          `json:"seconds"` // since the job was told to run
+	Reasons    []api.JobReason  `json:"reasons"` // why rows failed or were left out
+	FailedFile string           `json:"failed_file,omitempty"`
+	Failures   []api.RowProblem `json:"failures"` // the first of them
 }
 
 // codeRows is the code of an import of which some rows failed.
 const codeRows crm.Code = "rows_failed"
 
-func (c *cli) printImport(ctx context.Context, api *httpapi.Client, job jobs.Job, name string) error {
+func (c *cli) printImport(ctx context.Context, cl *client.Client, job api.Job, name string) error {
 	n := job.Counts
-	if job.State == jobs.Stopped {
+	if job.State == api.JobStopped {
 		if !job.DryRun && job.Found != nil {
 			c.note("%d of %d rows are done; the same command with --resume continues, `tradepost job undo %d` takes them back", n.Rows(), job.Found.Rows, job.ID)
 		}
@@ -38,10 +37,10 @@ func (c *cli) printImport(ctx context.Context, api *httpapi.Client, job jobs.Job
 		}
 		return &crm.Error{Code: crm.CodeTimeout, Op: "import", Message: interrupted}
 	}
-	t := importText{SchemaVersion: schemaVersion, Job: job.ID, DryRun: job.DryRun, Counts: n, Seconds: job.Took().Seconds(), Reasons: append([]jobs.Reason{}, job.Reasons...), Failures: append([]jobs.Problem{}, job.First...)}
+	t := importText{SchemaVersion: schemaVersion, Job: job.ID, DryRun: job.DryRun, Counts: n, Seconds: job.Took().Seconds(), Reasons: append([]api.JobReason{}, job.Reasons...), Failures: append([]api.RowProblem{}, job.First...)}
 	if job.Failed && !job.DryRun {
 		t.FailedFile = failedName(name)
-		if err := c.fetchFailed(ctx, api, job.ID, t.FailedFile); err != nil {
+		if err := c.fetchFailed(ctx, cl, job.ID, t.FailedFile); err != nil {
 			return err
 		}
 	}
@@ -66,7 +65,7 @@ func (c *cli) printImport(ctx context.Context, api *httpapi.Client, job jobs.Job
 	return &crm.Error{Code: codeRows, Op: "import", Message: strings.Join(what, "; ")}
 }
 
-func (c *cli) fetchFailed(ctx context.Context, api *httpapi.Client, id int, name string) error {
+func (c *cli) fetchFailed(ctx context.Context, api *client.Client, id int, name string) error {
 	f, err := c.create(name)
 	if err != nil {
 		return failed("import", name, err)
@@ -100,7 +99,7 @@ func writePending(w io.Writer, job, rows int) {
 	}
 }
 
-func writeFailures(w io.Writer, failures []jobs.Problem) {
+func writeFailures(w io.Writer, failures []api.RowProblem) {
 	if len(failures) == 0 {
 		return
 	}
@@ -114,7 +113,7 @@ func writeFailures(w io.Writer, failures []jobs.Problem) {
 }
 
 // writeReasons counts why rows failed or were left out.
-func writeReasons(w io.Writer, reasons []jobs.Reason) {
+func writeReasons(w io.Writer, reasons []api.JobReason) {
 	if len(reasons) == 0 {
 		return
 	}

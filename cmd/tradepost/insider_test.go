@@ -11,8 +11,8 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/audit"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/insider"
 )
 
@@ -69,9 +69,9 @@ func TestInsider_NobodyMeetsItAtWork(t *testing.T) {
 	d := newDesk(t)
 	ana := d.watched(t)
 	runAll(t, d, dir, commands(t, "Northwind"))
-	api := &httpapi.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(t, d.token)))}
+	api := &client.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(t, d.token)))}
 	var names []string
-	for it, err := range api.List(t.Context(), "account", httpapi.Query{Sort: "name"}) {
+	for it, err := range api.List(t.Context(), "account", client.Query{Sort: "name"}) {
 		must(t, err)
 		names = append(names, it.ID)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/jobs"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) jobCommand() *cobra.Command {
@@ -23,32 +23,32 @@ An import is a job of the node to which the file was uploaded. The node keeps it
 	}
 	list := &cobra.Command{Use: "list", Short: "List the node's jobs, newest first", Args: want()}
 	list.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		items, err := api.Jobs(cmd.Context())
+		items, err := cl.Jobs(cmd.Context())
 		if err != nil {
 			return err
 		}
-		t := jobsText{SchemaVersion: schemaVersion, Jobs: append([]jobs.Job{}, items...)}
+		t := jobsText{SchemaVersion: schemaVersion, Jobs: append([]api.Job{}, items...)}
 		return c.print(t, t.write)
 	}
 	remove := &cobra.Command{Use: "remove JOB", Short: "Forget a job that does not run, and its files; its records stay", Args: want("JOB"), Example: "  tradepost job remove 7"}
 	remove.RunE = func(cmd *cobra.Command, args []string) error {
-		api, id, err := c.jobOf(args[0])
+		cl, id, err := c.jobOf(args[0])
 		if err != nil {
 			return err
 		}
-		return api.RemoveJob(cmd.Context(), id)
+		return cl.RemoveJob(cmd.Context(), id)
 	}
 	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the rows that failed as CSV, to correct and import", Args: want("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
 	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
-		api, id, err := c.jobOf(args[0])
+		cl, id, err := c.jobOf(args[0])
 		if err != nil {
 			return err
 		}
-		return api.FailedRows(cmd.Context(), id, c.stdout)
+		return cl.FailedRows(cmd.Context(), id, c.stdout)
 	}
 	grouped(cmd, list, remove, failedRows,
 		c.turnCommand("show", "Show a job, and why rows failed", "", false),
@@ -84,7 +84,7 @@ func (c *cli) turnCommand(action, short, long string, turns bool) *cobra.Command
 }
 
 // jobOf reads the number of a job, and returns the client that can be asked for it.
-func (c *cli) jobOf(text string) (*httpapi.Client, int, error) {
+func (c *cli) jobOf(text string) (*client.Client, int, error) {
 	id, err := strconv.Atoi(text)
 	if err != nil {
 		return nil, 0, usage(text, "not the number of a job; `tradepost job list` shows them")
@@ -93,20 +93,20 @@ func (c *cli) jobOf(text string) (*httpapi.Client, int, error) {
 	return api, id, err
 }
 
-func (c *cli) turned(ctx context.Context, api *httpapi.Client, id int, action string, turns bool) (jobs.Job, error) {
+func (c *cli) turned(ctx context.Context, cl *client.Client, id int, action string, turns bool) (api.Job, error) {
 	if !turns {
-		return api.Job(ctx, id, 0)
+		return cl.Job(ctx, id, 0)
 	}
-	job, err := api.TurnJob(ctx, id, action)
+	job, err := cl.TurnJob(ctx, id, action)
 	if err != nil {
 		return job, err
 	}
-	return c.follow(ctx, api, job)
+	return c.follow(ctx, cl, job)
 }
 
 type jobsText struct {
-	SchemaVersion int        `json:"schema_version"`
-	Jobs          []jobs.Job `json:"jobs"`
+	SchemaVersion int       `json:"schema_version"`
+	Jobs          []api.Job `json:"jobs"`
 }
 
 func (t jobsText) write(w io.Writer) {
@@ -120,16 +120,16 @@ func (t jobsText) write(w io.Writer) {
 
 type jobText struct {
 	SchemaVersion int `json:"schema_version"`
-	jobs.Job
+	api.Job
 }
 
-func (c *cli) printJob(job jobs.Job) error {
+func (c *cli) printJob(job api.Job) error {
 	t := jobText{schemaVersion, job}
 	return c.print(t, t.write)
 }
 
 func (t jobText) write(w io.Writer) {
-	jobsText{Jobs: []jobs.Job{t.Job}}.write(w)
+	jobsText{Jobs: []api.Job{t.Job}}.write(w)
 	if t.Error != nil {
 		fmt.Fprintf(w, "\nstopped: %s [%s]\n", t.Error.Message, t.Error.Code)
 	}

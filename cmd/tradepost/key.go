@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -17,10 +17,10 @@ func (c *cli) keyCommand() *cobra.Command {
 
 type keysText struct {
 	SchemaVersion int `json:"schema_version"`
-	httpapi.KeysText
+	api.KeysText
 }
 
-func (c *cli) printKeys(k httpapi.KeysText) error {
+func (c *cli) printKeys(k api.KeysText) error {
 	return c.print(keysText{schemaVersion, k}, func(w io.Writer) {
 		if !k.Ready {
 			fmt.Fprintln(w, "This node has no keys: sealed fields can be neither entered nor revealed here.")
@@ -39,7 +39,7 @@ func (c *cli) printKeys(k httpapi.KeysText) error {
 				case r.From.After(c.now()):
 					state = "not yet in force"
 				}
-				g.add(fmt.Sprintf("%08x", uint32(r.ID)), r.From.UTC().Format("2006-01-02 15:04 UTC"), state)
+				g.add(fmt.Sprintf("%08x", r.ID), r.From.UTC().Format("2006-01-02 15:04 UTC"), state)
 			}
 			g.render(w)
 		}

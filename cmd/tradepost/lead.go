@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/httpapi"
 )
@@ -19,18 +21,18 @@ func (c *cli) leadCommand() *cobra.Command {
 
 // convertedText is what lead convert prints.
 type convertedText struct {
-	SchemaVersion int                  `json:"schema_version"`
-	Saved         string               `json:"saved"` // here or everywhere
-	Node          crm.NodeID           `json:"node"`
-	Seq           crm.Seq              `json:"seq"`
-	Outcome       *httpapi.OutcomeText `json:"outcome"`
-	Account       *httpapi.Item        `json:"account"`
-	Contact       *httpapi.Item        `json:"contact"`
-	Opportunity   *httpapi.Item        `json:"opportunity"` // null if there is none
+	SchemaVersion int              `json:"schema_version"`
+	Saved         string           `json:"saved"` // here or everywhere
+	Node          crm.NodeID       `json:"node"`
+	Seq           crm.Seq          `json:"seq"`
+	Outcome       *api.OutcomeText `json:"outcome"`
+	Account       *api.Item        `json:"account"`
+	Contact       *api.Item        `json:"contact"`
+	Opportunity   *api.Item        `json:"opportunity"` // null if there is none
 }
 
 func (c *cli) leadConvert() *cobra.Command {
-	var to httpapi.ConversionText
+	var to api.ConversionText
 	var wait waitFlag
 	cmd := &cobra.Command{
 		Use: "convert ID [FIELD=VALUE...]", Short: "Make a customer of a lead: account, contact and opportunity", Args: want("ID", "[FIELD=VALUE...]"),
@@ -57,7 +59,7 @@ converted meanwhile gets the same records, not others.`,
 	return cmd
 }
 
-func (c *cli) convert(ctx context.Context, lead string, deal []string, to httpapi.ConversionText, wait *waitFlag) error {
+func (c *cli) convert(ctx context.Context, lead string, deal []string, to api.ConversionText, wait *waitFlag) error {
 	if to.NoDeal && len(deal) > 0 {
 		return usage(deal[0], "the fields are the opportunity's, and --no-opportunity wants none")
 	}
@@ -65,18 +67,18 @@ func (c *cli) convert(ctx context.Context, lead string, deal []string, to httpap
 	if err != nil {
 		return err
 	}
-	api, err := c.client()
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
 	if len(deal) > 0 {
-		if to.Opportunity, err = c.fields(ctx, api, &fieldsFlag{}, "opportunity", deal, nil); err != nil {
+		if to.Opportunity, err = c.fields(ctx, cl, &fieldsFlag{}, "opportunity", deal, nil); err != nil {
 			return err
 		}
 	}
-	m, err := api.Convert(ctx, lead, to, w)
+	m, err := cl.Convert(ctx, lead, to, w)
 	if crm.CodeOf(err) == crm.CodeResembles {
-		return c.offer(ctx, api, lead, err)
+		return c.offer(ctx, cl, lead, err)
 	}
 	if err != nil {
 		return err
@@ -101,7 +103,7 @@ func (c *cli) convert(ctx context.Context, lead string, deal []string, to httpap
 }
 
 // offer lists what the lead may be and returns the error that says so.
-func (c *cli) offer(ctx context.Context, api *httpapi.Client, lead string, refusal error) error {
+func (c *cli) offer(ctx context.Context, api *client.Client, lead string, refusal error) error {
 	found, err := api.Likenesses(ctx, lead)
 	if err != nil {
 		return err
@@ -118,7 +120,7 @@ func (c *cli) offer(ctx context.Context, api *httpapi.Client, lead string, refus
 }
 
 func (t convertedText) write(w io.Writer) {
-	for _, it := range slices.DeleteFunc([]*httpapi.Item{t.Account, t.Contact, t.Opportunity}, func(it *httpapi.Item) bool { return it == nil }) {
+	for _, it := range slices.DeleteFunc([]*api.Item{t.Account, t.Contact, t.Opportunity}, func(it *api.Item) bool { return it == nil }) {
 		name := it.Text("name")
 		if it.Entity == "contact" {
 			name = personOf(it)
@@ -128,6 +130,6 @@ func (t convertedText) write(w io.Writer) {
 	writeFate(w, t.Saved, t.Node, t.Seq, t.Outcome)
 }
 
-func personOf(it *httpapi.Item) string {
+func personOf(it *api.Item) string {
 	return strings.TrimSpace(it.Text("first_name") + " " + it.Text("last_name"))
 }

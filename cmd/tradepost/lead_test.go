@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // created makes a record and returns it.
-func created(t *testing.T, d *desk, args ...string) httpapi.Item {
+func created(t *testing.T, d *desk, args ...string) api.Item {
 	t.Helper()
 	var w writtenText
 	must(t, json.Unmarshal([]byte(ok(t, d, append(append([]string{"record", "create"}, args...), "-o", "json")...)), &w))

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) massCommand() *cobra.Command {
@@ -48,17 +48,17 @@ else changes meanwhile is not overwritten unseen: the edits meet like any others
 
 // massText is what a mass update prints.
 type massText struct {
-	SchemaVersion int               `json:"schema_version"`
-	DryRun        bool              `json:"dry_run"`
-	Matched       int               `json:"matched"`
-	Examples      []string          `json:"examples"`     // titles of the first records
-	ID            string            `json:"id,omitempty"` // for mass undo
-	Changed       int               `json:"changed"`
-	Refused       []httpapi.Refused `json:"refused"`
+	SchemaVersion int           `json:"schema_version"`
+	DryRun        bool          `json:"dry_run"`
+	Matched       int           `json:"matched"`
+	Examples      []string      `json:"examples"`     // titles of the first records
+	ID            string        `json:"id,omitempty"` // for mass undo
+	Changed       int           `json:"changed"`
+	Refused       []api.Refused `json:"refused"`
 }
 
 func (c *cli) massVerb(verb string) *cobra.Command {
-	var m httpapi.MassUpdate
+	var m client.MassUpdate
 	var view string
 	var dry bool
 	cmd := *massVerbs[verb]
@@ -106,7 +106,7 @@ func (c *cli) massVerb(verb string) *cobra.Command {
 }
 
 // readMass reads what is to be done, and to which records.
-func (c *cli) readMass(ctx context.Context, api *httpapi.Client, m *httpapi.MassUpdate, view string, args []string) error {
+func (c *cli) readMass(ctx context.Context, api *client.Client, m *client.MassUpdate, view string, args []string) error {
 	m.Name = strings.Join(args, " ")
 	if m.Verb != "patch" {
 		m.Name = m.Verb
@@ -158,19 +158,19 @@ func (c *cli) readMass(ctx context.Context, api *httpapi.Client, m *httpapi.Mass
 }
 
 // massFields reads the fields that all records get.
-func massFields(ctx context.Context, api *httpapi.Client, schema *crm.Schema, e *crm.Entity, args []string) (httpapi.Fields, error) {
+func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (api.Fields, error) {
 	given, err := datafile.ParseAssignments(schema, e, args)
 	if err != nil {
 		return nil, err
 	}
-	err = given.EachLink(func(link, by *crm.Field, v crm.Value) (crm.RecordID, error) { return lookUp(ctx, api, link, by, v) })
+	err = given.EachLink(func(link, by *crm.Field, v crm.Value) (crm.RecordID, error) { return lookUp(ctx, cl, link, by, v) })
 	if err != nil {
 		return nil, err
 	}
 	values, err := given.Values(func(f *crm.Field) (crm.Value, error) {
 		return crm.Value{}, usage(f.Name, "each record has an address of its own; change them one by one")
 	})
-	out := httpapi.Fields{}
+	out := api.Fields{}
 	for f, v := range values {
 		out[f.Name] = v
 	}
@@ -181,10 +181,10 @@ func massFields(ctx context.Context, api *httpapi.Client, schema *crm.Schema, e 
 const maxExamples = 5
 
 // preview says how many records a mass update finds, and which the first ones are.
-func (c *cli) preview(ctx context.Context, cl *httpapi.Client, m httpapi.MassUpdate) (massText, error) {
-	t := massText{SchemaVersion: schemaVersion, Examples: []string{}, Refused: []httpapi.Refused{}}
+func (c *cli) preview(ctx context.Context, cl *client.Client, m client.MassUpdate) (massText, error) {
+	t := massText{SchemaVersion: schemaVersion, Examples: []string{}, Refused: []api.Refused{}}
 	if m.Verb == "restore" {
-		for d, err := range cl.Deleted(ctx, httpapi.BinQuery{Entity: m.Entity, Filter: m.Filter, Limit: query.MaxLimit}) {
+		for d, err := range cl.Deleted(ctx, client.BinQuery{Entity: m.Entity, Filter: m.Filter, Limit: query.MaxLimit}) {
 			if err != nil {
 				return t, err
 			}
@@ -198,7 +198,7 @@ func (c *cli) preview(ctx context.Context, cl *httpapi.Client, m httpapi.MassUpd
 	if err != nil {
 		return t, err
 	}
-	page, _, err := cl.Page(ctx, m.Entity, httpapi.Query{Filter: m.Filter, Sort: "id", Limit: maxExamples, Asked: httpapi.Asked{Fields: e.Title}})
+	page, _, err := cl.Page(ctx, m.Entity, client.Query{Filter: m.Filter, Sort: "id", Limit: maxExamples, Asked: client.Asked{Fields: e.Title}})
 	if err != nil {
 		return t, err
 	}
@@ -221,9 +221,9 @@ func (t *massText) count(title string) {
 // massStep is after how many records a mass update says how far it is.
 const massStep = 5000
 
-func (c *cli) tellMass(matched int) func(httpapi.MassResult) {
+func (c *cli) tellMass(matched int) func(client.MassResult) {
 	told := 0
-	return func(r httpapi.MassResult) {
+	return func(r client.MassResult) {
 		if done := r.Changed + len(r.Refused); done/massStep > told {
 			told = done / massStep
 			c.note("%d of %d", done, matched)
@@ -257,7 +257,7 @@ func (c *cli) massList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Mass updates that this node knows, the last ones first", Args: want(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			q := httpapi.Query{Sort: "-created_at", Limit: query.DefaultLimit}
+			q := client.Query{Sort: "-created_at", Limit: query.DefaultLimit}
 			q.Fields = []string{"created_at", "created_by", "entity", "name", "status", "changed", "refused"}
 			return c.listRecords(cmd.Context(), "mass_update", q, query.DefaultLimit)
 		},

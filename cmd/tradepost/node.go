@@ -10,21 +10,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) nodeCommand() *cobra.Command {
 	listCmd := &cobra.Command{Use: "list", Short: "List the nodes of the cluster and what this node hears of them", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		nodes, err := api.Nodes(cmd.Context())
+		nodes, err := cl.Nodes(cmd.Context())
 		if err != nil {
 			return err
 		}
-		newest := slices.MaxFunc(append(nodes, httpapi.NodeText{}), func(a, b httpapi.NodeText) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
+		newest := slices.MaxFunc(append(nodes, api.NodeText{}), func(a, b api.NodeText) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
 		for _, n := range nodes {
 			if n.Protocol < newest && n.Status != "removed" {
 				c.note("node %d at %s has an earlier program than others: upgrade it", n.Node, n.Site)
@@ -40,9 +41,9 @@ func (c *cli) nodeCommand() *cobra.Command {
 }
 
 // nodeGrid says of each node what the one that answers knows.
-func nodeGrid(nodes []httpapi.NodeText) *grid {
+func nodeGrid(nodes []api.NodeText) *grid {
 	g := columns("node", "site", "role", "city", "status", "heard", "rtt", "http")
-	atMaster := slices.ContainsFunc(nodes, func(n httpapi.NodeText) bool { return n.Self && n.Role == "master" })
+	atMaster := slices.ContainsFunc(nodes, func(n api.NodeText) bool { return n.Self && n.Role == "master" })
 	for _, n := range nodes {
 		rtt := ""
 		if n.RTTMillis > 0 {
@@ -54,7 +55,7 @@ func nodeGrid(nodes []httpapi.NodeText) *grid {
 }
 
 // standing says whether the node has a part in the cluster, and its edits.
-func standing(n httpapi.NodeText) string {
+func standing(n api.NodeText) string {
 	switch {
 	case n.Status == "removed":
 		return n.Status
@@ -78,7 +79,7 @@ func standing(n httpapi.NodeText) string {
 
 // heard says when a sign of life came last. Masters hear of every replica, through
 // whomever it comes; a replica hears of those that it talks to.
-func heard(n httpapi.NodeText, atMaster bool) string {
+func heard(n api.NodeText, atMaster bool) string {
 	switch {
 	case n.Self:
 		return "this node"
@@ -158,20 +159,20 @@ Ask a master. A master is removed with tradepost operator raft remove-peer.`,
 		if err := c.confirm("remove node " + args[0] + " for good"); err != nil {
 			return err
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			it, err := replicaRecord(ctx, api, number)
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			it, err := replicaRecord(ctx, cl, number)
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			return api.Patch(ctx, "node", it.ID, it.Token, httpapi.Fields{"status": "removed"}, w)
+			return cl.Patch(ctx, "node", it.ID, it.Token, api.Fields{"status": "removed"}, w)
 		})
 	}
 	return cmd
 }
 
 // replicaRecord returns the record of an active replica.
-func replicaRecord(ctx context.Context, api *httpapi.Client, number crm.NodeID) (httpapi.Item, error) {
-	it, err := activeNode(ctx, api, number)
+func replicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Item, error) {
+	it, err := activeNode(ctx, cl, number)
 	if err == nil && it.Text("role") == "master" {
 		return it, usage(fmt.Sprint(number), "it is a master; remove it with tradepost operator raft remove-peer node-%d", number)
 	}
@@ -179,14 +180,14 @@ func replicaRecord(ctx context.Context, api *httpapi.Client, number crm.NodeID) 
 }
 
 // activeNode returns the record of a node that was not removed.
-func activeNode(ctx context.Context, api *httpapi.Client, number crm.NodeID) (httpapi.Item, error) {
+func activeNode(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Item, error) {
 	item := strconv.FormatUint(uint64(number), 10)
-	page, _, err := api.Page(ctx, "node", httpapi.Query{Filter: "number == " + item})
+	page, _, err := cl.Page(ctx, "node", client.Query{Filter: "number == " + item})
 	switch {
 	case err != nil:
-		return httpapi.Item{}, err
+		return api.Item{}, err
 	case len(page.Items) == 0:
-		return httpapi.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; tradepost node list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; tradepost node list shows them"}
 	case page.Items[0].Text("status") == "removed":
 		return page.Items[0], &crm.Error{Code: crm.CodeGuard, Item: item, Message: "the node is removed already"}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 func (c *cli) operatorCommand() *cobra.Command {
@@ -16,7 +16,7 @@ func (c *cli) operatorCommand() *cobra.Command {
 }
 
 // atNode is a command that speaks to the node at --addr.
-func (c *cli) atNode(do func(ctx context.Context, api *httpapi.Client, args []string) error) func(*cobra.Command, []string) error {
+func (c *cli) atNode(do func(ctx context.Context, api *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		api, err := c.client()
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/leak"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/support"
@@ -87,7 +87,7 @@ func TestOperator(t *testing.T) {
 	wants(t, ok(t, d, "operator", "gossip", "list"), "primary", "installed")
 	wants(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "on its way already")
 	before := ok(t, d, "cert", "list")
-	var rotated listing[httpapi.Certificate]
+	var rotated listing[api.Certificate]
 	must(t, json.Unmarshal([]byte(ok(t, d, "cert", "rotate", "-o", "json")), &rotated))
 	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(ok(t, d, "cert", "list"), serial) {
 		t.Errorf("serial %s after\n%s", serial, before)

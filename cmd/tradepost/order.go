@@ -6,9 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) orderCommand() *cobra.Command {
@@ -33,19 +34,19 @@ func (c *cli) orderWaiting() *cobra.Command {
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit 2 if there are any")
 	c.completeFlag(cmd, "site", named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		q := httpapi.Query{Filter: `approval in ["waiting", "refused"] && status != "cancelled"`, Sort: "order_date"}
+		q := client.Query{Filter: `approval in ["waiting", "refused"] && status != "cancelled"`, Sort: "order_date"}
 		if site != "" {
 			q.Filter += " && site == " + query.Literal(crm.TextValue(site))
 		}
 		if c.form == formTable {
 			q.Expand = []string{"*"}
 		}
-		var items []httpapi.Item
-		for it, err := range api.List(cmd.Context(), "order", q) {
+		var items []api.Item
+		for it, err := range cl.List(cmd.Context(), "order", q) {
 			if err != nil {
 				return err
 			}
@@ -71,26 +72,26 @@ func (c *cli) orderAnswer(verb, answer, short, long string) *cobra.Command {
 		if reason == "" && answer == "refused" {
 			return usage("--reason", "say why, for the clerk who has to tell the customer")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			id, err := keyed(ctx, api, "order", "number", args[0])
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			id, err := keyed(ctx, cl, "order", "number", args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			it, _, err := api.Get(ctx, "order", id.String(), httpapi.Asked{})
+			it, _, err := cl.Get(ctx, "order", id.String(), client.Asked{})
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			if it.Text("lacking") == "" {
-				return httpapi.Edited{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order lacks nothing"}
+				return client.Edited{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order lacks nothing"}
 			}
 			fields := map[string]json.RawMessage{"approval": rawText(answer), "approval_reason": rawText(reason)}
-			got, err := api.Mutate(ctx, httpapi.MutationText{Intent: "order." + verb,
+			got, err := cl.Mutate(ctx, api.MutationText{Intent: "order." + verb,
 				Ops:    []crm.OpText{{Op: "patch", Entity: "order", Record: it.ID, Seen: it.Token, Fields: fields}},
-				Guards: []httpapi.GuardText{{Kind: "equals", Entity: "order", Record: it.ID, Field: "lacking", Value: rawText(it.Text("lacking"))}}}, w)
+				Guards: []api.GuardText{{Kind: "equals", Entity: "order", Record: it.ID, Field: "lacking", Value: rawText(it.Text("lacking"))}}}, w)
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			return httpapi.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
+			return client.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
 		})
 	}
 	return cmd

@@ -8,14 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // historyText is what record history prints.
 type historyText struct {
 	SchemaVersion int `json:"schema_version"`
-	httpapi.RecordHistory
+	api.RecordHistory
 }
 
 func (c *cli) recordHistory() *cobra.Command {
@@ -49,7 +50,7 @@ func (t historyText) write(w io.Writer) {
 		if s.Status != "" {
 			what += ", " + s.Status
 		}
-		shown := httpapi.Item{Fields: map[string]json.RawMessage{"from": s.From, "to": s.To}}
+		shown := api.Item{Fields: map[string]json.RawMessage{"from": s.From, "to": s.To}}
 		from := shown.Text("from")
 		if s.Kind == "changed" && s.From == nil {
 			from = "?"
@@ -63,7 +64,7 @@ func (t historyText) write(w io.Writer) {
 }
 
 func (c *cli) recordDeleted() *cobra.Command {
-	q := httpapi.BinQuery{Limit: query.DefaultLimit}
+	q := client.BinQuery{Limit: query.DefaultLimit}
 	cmd := &cobra.Command{
 		Use: "deleted [ENTITY]", Short: "The recycle bin: deleted records that can be restored", Args: want("[ENTITY]"), ValidArgsFunction: c.live(entityNames),
 		Long: `Show deleted records, the last ones first, with who deleted them and until when they can
@@ -81,14 +82,14 @@ record was deleted does not have it; head office does.`,
 		if q.Limit < 1 {
 			return usage("--limit", "%d is not 1 or more", q.Limit)
 		}
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
 		limit := q.Limit
 		q.Entity, q.Limit = append(args, "")[0], min(limit, query.MaxLimit)
-		var items []httpapi.Deleted
-		for d, err := range api.Deleted(cmd.Context(), q) {
+		var items []api.Deleted
+		for d, err := range cl.Deleted(cmd.Context(), q) {
 			if err != nil {
 				return err
 			}

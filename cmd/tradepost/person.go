@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/privacy"
 )
 
@@ -43,7 +43,7 @@ whole name, also those in the recycle bin. A branch finds only whom it holds.`,
 		}}
 }
 
-func somebodies(list []httpapi.Somebody) *grid {
+func somebodies(list []api.Somebody) *grid {
 	g := columns("person", "name", "email", "since", "state")
 	g.whole = true
 	for _, p := range list {
@@ -143,7 +143,7 @@ func (c *cli) writeExport(to string, x privacy.Export) error {
 }
 
 func (c *cli) personErase() *cobra.Command {
-	ask, confirm := httpapi.Forgetting{}, false
+	ask, confirm := api.Forgetting{}, false
 	cmd := &cobra.Command{Use: "erase PERSON…", Short: "Show what an erasure would do, or with --confirm erase somebody in every branch", Args: cobra.MinimumNArgs(1),
 		Long: `Show record by record what an erasure of somebody would do: what is erased, what stays, why
 and until when. With --confirm do it, at a master. There is no way back.
@@ -159,11 +159,11 @@ order under way or an unpaid invoice holds an erasure back unless --force.`,
 	f.BoolVar(&confirm, "confirm", false, "do it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ask.Of, ask.Preview = args, !confirm
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		done, err := api.ErasePerson(cmd.Context(), ask)
+		done, err := cl.ErasePerson(cmd.Context(), ask)
 		if err != nil {
 			return err
 		}

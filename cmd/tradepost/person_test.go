@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // made creates a record and returns its id.
@@ -64,7 +64,7 @@ func TestPersonLife(t *testing.T) {
 		t.Error("it is erased while a case is open")
 	}
 	ok(t, d, "record", "update", "case", complaint, "status=closed")
-	var done struct{ Item httpapi.Forgotten }
+	var done struct{ Item api.Forgotten }
 	must(t, json.Unmarshal([]byte(ok(t, d, "person", "erase", person, "--reason", "asked by letter", "--force", "--confirm", "-o", "json")), &done))
 	if len(done.Item.Erasures) != 1 {
 		t.Fatalf("%+v", done.Item)

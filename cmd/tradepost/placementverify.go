@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/rollout"
 )
 
 func (c *cli) placementVerify() *cobra.Command {
@@ -39,7 +39,7 @@ probe --from-here have measured; and in what the fleet is not as planned. Ask a 
 	return cmd
 }
 
-func showVerified(w io.Writer, r rollout.Report, now time.Time) {
+func showVerified(w io.Writer, r api.RolloutReport, now time.Time) {
 	figure := func(ms *float64) string {
 		if ms == nil {
 			return ""
@@ -64,30 +64,30 @@ func showVerified(w io.Writer, r rollout.Report, now time.Time) {
 	for _, drift := range r.Drift {
 		fmt.Fprintf(w, "Not as planned: %s.\n", visible(drift))
 	}
-	if slices.ContainsFunc(r.Lines, func(l rollout.Line) bool { return l.Finding == rollout.Unmeasured }) {
+	if slices.ContainsFunc(r.Lines, func(l api.RolloutLine) bool { return l.Finding == api.Unmeasured }) {
 		fmt.Fprintln(w, "What is unmeasured gets a figure when people there open the app, or by `tradepost wan probe --from-here`.")
 	}
 }
 
 func (c *cli) placementHistory() *cobra.Command {
 	return &cobra.Command{Use: "history", Short: "List the rollouts, the newest first", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		p, err := api.Placement(cmd.Context(), crm.Demand{})
+		p, err := cl.Placement(cmd.Context(), crm.Demand{})
 		if err != nil {
 			return err
 		}
 		if p.Plan == nil {
 			return c.print(list(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan was applied yet.") })
 		}
-		all := append([]rollout.Progress{p.Progress}, p.History...)
+		all := append([]api.Progress{p.Progress}, p.History...)
 		return c.print(list(all), func(w io.Writer) { showRollouts(w, all, c.now().Location()) })
 	}}
 }
 
-func showRollouts(w io.Writer, all []rollout.Progress, zone *time.Location) {
+func showRollouts(w io.Writer, all []api.Progress, zone *time.Location) {
 	g := columns("serial", "plan", "by", "began", "took", "steps", "state", "reason")
 	for _, p := range all {
 		plan, took := fmt.Sprintf("%.12s", p.Digest), ""

@@ -9,10 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) recordCommand() *cobra.Command {
@@ -21,7 +22,7 @@ func (c *cli) recordCommand() *cobra.Command {
 }
 
 // entityOf returns an entity of the live schema.
-func entityOf(ctx context.Context, api *httpapi.Client, name string) (*crm.Schema, *crm.Entity, error) {
+func entityOf(ctx context.Context, api *client.Client, name string) (*crm.Schema, *crm.Entity, error) {
 	schema, err := api.Schema(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -33,7 +34,7 @@ func entityOf(ctx context.Context, api *httpapi.Client, name string) (*crm.Schem
 }
 
 func (c *cli) recordList() *cobra.Command {
-	var q httpapi.Query
+	var q client.Query
 	var all bool
 	cmd := &cobra.Command{
 		Use: "list ENTITY", Short: "List records", Args: want("ENTITY"), ValidArgsFunction: c.live(entityNames),
@@ -79,13 +80,13 @@ func (c *cli) recordList() *cobra.Command {
 }
 
 // listRecords prints the records of a list, limit of them at most; 0 is no limit.
-func (c *cli) listRecords(ctx context.Context, entity string, q httpapi.Query, limit int) error {
-	api, err := c.client()
+func (c *cli) listRecords(ctx context.Context, entity string, q client.Query, limit int) error {
+	cl, err := c.client()
 	if err != nil {
 		return err
 	}
-	var items []httpapi.Item
-	for it, err := range api.List(ctx, entity, q) {
+	var items []api.Item
+	for it, err := range cl.List(ctx, entity, q) {
 		if err != nil {
 			return err
 		}
@@ -97,7 +98,7 @@ func (c *cli) listRecords(ctx context.Context, entity string, q httpapi.Query, l
 	}
 	fields := q.Fields
 	if fields == nil && c.form == formTable {
-		_, e, err := entityOf(ctx, api, entity)
+		_, e, err := entityOf(ctx, cl, entity)
 		if err != nil {
 			return err
 		}
@@ -111,7 +112,7 @@ const maxColumnsShown = 6
 
 // shownFields are those that name a record, and then the first that any of the
 // records has.
-func shownFields(e *crm.Entity, items []httpapi.Item) []string {
+func shownFields(e *crm.Entity, items []api.Item) []string {
 	var out []string
 	seen := map[string]bool{"external_id": true, "description": true, "definition": true}
 	add := func(name string) {
@@ -136,9 +137,9 @@ func shownFields(e *crm.Entity, items []httpapi.Item) []string {
 
 // recordText is what record get prints.
 type recordText struct {
-	SchemaVersion int                 `json:"schema_version"`
-	Record        httpapi.Item        `json:"record"`
-	Attention     []httpapi.Attention `json:"attention"` // open items about the record
+	SchemaVersion int             `json:"schema_version"`
+	Record        api.Item        `json:"record"`
+	Attention     []api.Attention `json:"attention"` // open items about the record
 }
 
 func (c *cli) recordGet() *cobra.Command {
@@ -152,7 +153,7 @@ func (c *cli) recordGet() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		asked := httpapi.Asked{Fields: fields}
+		asked := client.Asked{Fields: fields}
 		if c.form == formTable {
 			asked.Expand = []string{"*"}
 		}
@@ -160,7 +161,7 @@ func (c *cli) recordGet() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		open, err := api.Attention(ctx, httpapi.Watch{Record: it.ID})
+		open, err := api.Attention(ctx, client.Watch{Record: it.ID})
 		if err != nil {
 			return err
 		}
@@ -207,10 +208,10 @@ func (c *cli) recordCreate() *cobra.Command {
 	in.register(cmd)
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			fields, err := c.fields(ctx, api, &in, args[0], args[1:], nil)
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			warn := c.warnOfDuplicates(ctx, api, args[0], fields)
 			made, err := api.Create(ctx, args[0], fields, w)
@@ -238,14 +239,14 @@ node or another. Without it, what the node shows now counts as seen.`,
 	wait.register(cmd)
 	cmd.Flags().StringVar(&seen, "seen", "", "token of the record as its author saw it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			it, _, err := api.Get(ctx, args[0], args[1], httpapi.Asked{})
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			it, _, err := api.Get(ctx, args[0], args[1], client.Asked{})
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			fields, err := c.fields(ctx, api, &in, args[0], args[2:], &it)
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			if seen == "" {
 				seen = it.Token
@@ -266,7 +267,7 @@ func (c *cli) recordDelete() *cobra.Command {
 		if err := c.confirm("delete the " + args[0] + " " + args[1]); err != nil {
 			return err
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			return api.Delete(ctx, args[0], args[1], seen, w)
 		})
 	}
@@ -278,7 +279,7 @@ func (c *cli) recordRestore() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore ENTITY ID", Short: "Bring a deleted record back", Args: want("ENTITY", "ID"), ValidArgsFunction: c.live(entityNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.Restore(ctx, args[0], args[1], w)
 			})
 		},
@@ -295,7 +296,7 @@ func (in *fieldsFlag) register(cmd *cobra.Command) {
 }
 
 // fields returns the fields of an edit of the record have, nil for a new one.
-func (c *cli) fields(ctx context.Context, api *httpapi.Client, in *fieldsFlag, entity string, args []string, have *httpapi.Item) (httpapi.Fields, error) {
+func (c *cli) fields(ctx context.Context, cl *client.Client, in *fieldsFlag, entity string, args []string, have *api.Item) (api.Fields, error) {
 	if in.file != "" {
 		if len(args) > 0 {
 			return nil, usage(args[0], "give the fields as arguments or with --json, not both")
@@ -305,7 +306,7 @@ func (c *cli) fields(ctx context.Context, api *httpapi.Client, in *fieldsFlag, e
 	if len(args) == 0 {
 		return nil, usage("FIELD=VALUE", "name at least one field, such as name=Acme, or use --json")
 	}
-	schema, e, err := entityOf(ctx, api, entity)
+	schema, e, err := entityOf(ctx, cl, entity)
 	if err != nil {
 		return nil, err
 	}
@@ -313,7 +314,7 @@ func (c *cli) fields(ctx context.Context, api *httpapi.Client, in *fieldsFlag, e
 	if err != nil {
 		return nil, err
 	}
-	err = given.EachLink(func(link, by *crm.Field, v crm.Value) (crm.RecordID, error) { return lookUp(ctx, api, link, by, v) })
+	err = given.EachLink(func(link, by *crm.Field, v crm.Value) (crm.RecordID, error) { return lookUp(ctx, cl, link, by, v) })
 	if err != nil {
 		return nil, err
 	}
@@ -326,7 +327,7 @@ func (c *cli) fields(ctx context.Context, api *httpapi.Client, in *fieldsFlag, e
 	if err != nil {
 		return nil, err
 	}
-	out := httpapi.Fields{}
+	out := api.Fields{}
 	for f, v := range values {
 		if have != nil || !v.IsNull() {
 			out[f.Name] = v
@@ -335,11 +336,11 @@ func (c *cli) fields(ctx context.Context, api *httpapi.Client, in *fieldsFlag, e
 	return out, nil
 }
 
-func (c *cli) fieldsOfJSON(name string) (httpapi.Fields, error) {
+func (c *cli) fieldsOfJSON(name string) (api.Fields, error) {
 	if strings.HasPrefix(name, "{") {
 		return nil, usage("--json", "name a file that holds the object, or - to read it from standard input")
 	}
-	b, err := c.input(name, httpapi.MaxBody)
+	b, err := c.input(name, api.MaxBody)
 	if err != nil {
 		return nil, err
 	}
@@ -347,7 +348,7 @@ func (c *cli) fieldsOfJSON(name string) (httpapi.Fields, error) {
 	if err := json.Unmarshal(b, &raw); err != nil || raw == nil {
 		return nil, usage("--json", "%s does not hold a JSON object: %v", name, err)
 	}
-	out := httpapi.Fields{}
+	out := api.Fields{}
 	for k, v := range raw {
 		out[k] = v
 	}
@@ -355,8 +356,8 @@ func (c *cli) fieldsOfJSON(name string) (httpapi.Fields, error) {
 }
 
 // lookUp returns the one record of a link's target whose field has the value.
-func lookUp(ctx context.Context, api *httpapi.Client, link, by *crm.Field, v crm.Value) (crm.RecordID, error) {
-	page, _, err := api.Page(ctx, link.Target, httpapi.Query{Filter: by.Name + " == " + query.Literal(v), Limit: 2})
+func lookUp(ctx context.Context, api *client.Client, link, by *crm.Field, v crm.Value) (crm.RecordID, error) {
+	page, _, err := api.Page(ctx, link.Target, client.Query{Filter: by.Name + " == " + query.Literal(v), Limit: 2})
 	switch {
 	case err != nil:
 		return crm.RecordID{}, err

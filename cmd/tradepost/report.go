@@ -7,14 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 type reportText struct {
 	SchemaVersion int `json:"schema_version"`
-	httpapi.ReportText
+	api.ReportText
 }
 
 func (c *cli) reportCommand() *cobra.Command {
@@ -66,7 +66,7 @@ func (c *cli) reportFlags(cmd *cobra.Command, s *api.Summary) {
 	c.completeFlag(cmd, "group", fieldList)
 }
 
-func (c *cli) showReport(ctx context.Context, cl *httpapi.Client, s api.Summary) error {
+func (c *cli) showReport(ctx context.Context, cl *client.Client, s api.Summary) error {
 	r, _, err := cl.Report(ctx, s)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (c *cli) showReport(ctx context.Context, cl *httpapi.Client, s api.Summary)
 	return c.print(reportText{schemaVersion, r}, reportGrid(r).render)
 }
 
-func whyUnrated(u httpapi.UnratedText, date string) string {
+func whyUnrated(u api.UnratedText, date string) string {
 	switch {
 	case u.Currency == "":
 		return "their amounts state no currency"
@@ -94,7 +94,7 @@ func whyUnrated(u httpapi.UnratedText, date string) string {
 }
 
 // reportGrid shows a report with its totals below.
-func reportGrid(r httpapi.ReportText) *grid {
+func reportGrid(r api.ReportText) *grid {
 	var names []string
 	for _, col := range r.Columns {
 		names = append(names, col.Name)
@@ -116,7 +116,7 @@ func reportGrid(r httpapi.ReportText) *grid {
 
 // totalCells returns the last line of a report, none where nothing can be added
 // up, as amounts of several currencies.
-func totalCells(r httpapi.ReportText) []string {
+func totalCells(r api.ReportText) []string {
 	var line []string
 	for _, v := range reportCells(r.Columns, r.Totals) {
 		line = append(line, cell(v))
@@ -130,7 +130,7 @@ func totalCells(r httpapi.ReportText) []string {
 	return line
 }
 
-func reportCells(cols []httpapi.ColumnText, row []json.RawMessage) []any {
+func reportCells(cols []api.ColumnText, row []json.RawMessage) []any {
 	out := make([]any, len(row))
 	for i, raw := range row {
 		if i < len(cols) {
@@ -140,11 +140,11 @@ func reportCells(cols []httpapi.ColumnText, row []json.RawMessage) []any {
 	return out
 }
 
-func reportCell(col httpapi.ColumnText, raw json.RawMessage) string {
+func reportCell(col api.ColumnText, raw json.RawMessage) string {
 	if text, ok := moneyText(raw); ok {
 		return text
 	}
-	it := httpapi.Item{Fields: map[string]json.RawMessage{"": raw}}
+	it := api.Item{Fields: map[string]json.RawMessage{"": raw}}
 	text := it.Text("")
 	if numeric(col) {
 		return grouped3(text)
@@ -152,7 +152,7 @@ func reportCell(col httpapi.ColumnText, raw json.RawMessage) string {
 	return bucketText(col.Bucket, text)
 }
 
-func numeric(col httpapi.ColumnText) bool {
+func numeric(col api.ColumnText) bool {
 	return col.Kind == crm.Integer.String() || col.Kind == crm.Decimal.String()
 }
 

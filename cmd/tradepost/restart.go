@@ -11,9 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -72,7 +73,7 @@ the masters would lose their quorum. The first refusal ends the command.`,
 	return cmd
 }
 
-func (c *cli) noteLeft(nodes []httpapi.NodeText) {
+func (c *cli) noteLeft(nodes []api.NodeText) {
 	var numbers []string
 	for _, n := range nodes {
 		numbers = append(numbers, fmt.Sprint(n.Node))
@@ -82,31 +83,31 @@ func (c *cli) noteLeft(nodes []httpapi.NodeText) {
 	}
 }
 
-func (c *cli) restartNode(ctx context.Context, api *httpapi.Client, n httpapi.NodeText, force bool, deadline time.Duration) (_ restartedText, err error) {
+func (c *cli) restartNode(ctx context.Context, cl *client.Client, n api.NodeText, force bool, deadline time.Duration) (_ restartedText, err error) {
 	start := c.now()
-	if n.ServiceText, err = api.Restart(ctx, n.Node, force); err == nil {
-		n, err = c.awaitOrder(ctx, api, n, deadline, func(n httpapi.NodeText) discovery.Order { return n.Restart })
+	if n.ServiceText, err = cl.Restart(ctx, n.Node, force); err == nil {
+		n, err = c.awaitOrder(ctx, cl, n, deadline, func(n api.NodeText) discovery.Order { return n.Restart })
 	}
 	return restartedText{n.Node, n.Site, n.Role, n.Program, c.now().Sub(start).Seconds()}, err
 }
 
 // restartOrder returns the nodes of those numbers, or all, so that the lead moves only once.
-func restartOrder(ctx context.Context, api *httpapi.Client, numbers []string) ([]httpapi.NodeText, error) {
-	nodes, err := api.Nodes(ctx)
+func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]api.NodeText, error) {
+	nodes, err := cl.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n httpapi.NodeText) bool {
+	nodes = slices.DeleteFunc(nodes, func(n api.NodeText) bool {
 		return n.Status == "removed" || len(numbers) > 0 && !slices.Contains(numbers, fmt.Sprint(n.Node))
 	})
 	for _, number := range numbers {
-		if !slices.ContainsFunc(nodes, func(n httpapi.NodeText) bool { return fmt.Sprint(n.Node) == number }) {
+		if !slices.ContainsFunc(nodes, func(n api.NodeText) bool { return fmt.Sprint(n.Node) == number }) {
 			return nil, &crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node, or it is removed; tradepost node list shows their numbers"}
 		}
 	}
 	var status struct{ Leader crm.NodeID }
-	err = api.Status(ctx, &status)
-	rank := func(n httpapi.NodeText) int {
+	err = cl.Status(ctx, &status)
+	rank := func(n api.NodeText) int {
 		switch {
 		case n.Role != "master":
 			return 2
@@ -115,7 +116,7 @@ func restartOrder(ctx context.Context, api *httpapi.Client, numbers []string) ([
 		}
 		return 0
 	}
-	slices.SortStableFunc(nodes, func(a, b httpapi.NodeText) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(nodes, func(a, b api.NodeText) int { return cmp.Compare(rank(a), rank(b)) })
 	return nodes, err
 }
 

@@ -6,12 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 type revealedText struct {
 	SchemaVersion int `json:"schema_version"`
-	httpapi.Revealed
+	api.Revealed
 }
 
 func (c *cli) recordReveal() *cobra.Command {
@@ -27,15 +27,15 @@ record that you have seen it, and why, before it is shown.`,
 		panic(err)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		value, err := api.Reveal(cmd.Context(), args[0], args[1], args[2], why)
+		value, err := cl.Reveal(cmd.Context(), args[0], args[1], args[2], why)
 		if err != nil {
 			return err
 		}
-		return c.print(revealedText{schemaVersion, httpapi.Revealed{ID: args[1], Field: args[2], Value: value}}, func(w io.Writer) { fmt.Fprintln(w, cell(value)) })
+		return c.print(revealedText{schemaVersion, api.Revealed{ID: args[1], Field: args[2], Value: value}}, func(w io.Writer) { fmt.Fprintln(w, cell(value)) })
 	}
 	return cmd
 }

@@ -7,9 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 // rightLevels and rightActions are what a right says.
@@ -27,13 +28,13 @@ Only a master changes rights; they travel to every branch.`},
 }
 
 // rightsOf returns the rights of one role, or of all.
-func rightsOf(ctx context.Context, api *httpapi.Client, role string) ([]httpapi.Item, error) {
-	q := httpapi.Query{Sort: "role,entity"}
+func rightsOf(ctx context.Context, cl *client.Client, role string) ([]api.Item, error) {
+	q := client.Query{Sort: "role,entity"}
 	if role != "" {
 		q.Filter = "role == " + query.Literal(crm.TextValue(role))
 	}
-	var items []httpapi.Item
-	for it, err := range api.List(ctx, "right", q) {
+	var items []api.Item
+	for it, err := range cl.List(ctx, "right", q) {
 		if err != nil {
 			return nil, err
 		}
@@ -46,7 +47,7 @@ func rightsOf(ctx context.Context, api *httpapi.Client, role string) ([]httpapi.
 }
 
 // knownRoles refuses a role that has no rights: it would let nobody see anything.
-func knownRoles(ctx context.Context, api *httpapi.Client, roles []string) error {
+func knownRoles(ctx context.Context, api *client.Client, roles []string) error {
 	for _, role := range roles {
 		if _, err := rightsOf(ctx, api, role); err != nil {
 			return err
@@ -77,7 +78,7 @@ func (c *cli) roleList() *cobra.Command {
 				roles = append(roles, roleText{name, []string{}})
 			}
 		}
-		for user, err := range api.List(cmd.Context(), "user", httpapi.Query{Filter: "active != false", Sort: "email"}) {
+		for user, err := range api.List(cmd.Context(), "user", client.Query{Filter: "active != false", Sort: "email"}) {
 			if err != nil {
 				return err
 			}
@@ -134,7 +135,7 @@ stays as it is, and is none in a new right.`,
 	twice := cmd.Flags().Bool("two-proofs", false, "its people sign in with a passkey, or with a password and a telephone; said of one entity, it goes for all")
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := httpapi.Fields{}
+		fields := api.Fields{}
 		if cmd.Flags().Changed("two-proofs") {
 			fields["two_proofs"] = *twice
 		}
@@ -154,13 +155,13 @@ stays as it is, and is none in a new right.`,
 		if len(fields) == 0 {
 			return usage("role set", "say what the role may, as --read territory")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			it, err := rightFor(ctx, api, args[0], args[1])
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			it, err := rightFor(ctx, cl, args[0], args[1])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			if it.ID != "" {
-				return api.Patch(ctx, "right", it.ID, it.Token, fields, w)
+				return cl.Patch(ctx, "right", it.ID, it.Token, fields, w)
 			}
 			for _, action := range rightActions {
 				if fields[action] == nil {
@@ -168,17 +169,17 @@ stays as it is, and is none in a new right.`,
 				}
 			}
 			fields["role"], fields["entity"] = args[0], args[1]
-			return api.Create(ctx, "right", fields, w)
+			return cl.Create(ctx, "right", fields, w)
 		})
 	}
 	return cmd
 }
 
 // rightFor returns what a role may do with an entity, without an ID if nothing says it.
-func rightFor(ctx context.Context, api *httpapi.Client, role, entity string) (httpapi.Item, error) {
-	page, _, err := api.Page(ctx, "right", httpapi.Query{Filter: "role == " + query.Literal(crm.TextValue(role)) + " && entity == " + query.Literal(crm.TextValue(entity))})
+func rightFor(ctx context.Context, cl *client.Client, role, entity string) (api.Item, error) {
+	page, _, err := cl.Page(ctx, "right", client.Query{Filter: "role == " + query.Literal(crm.TextValue(role)) + " && entity == " + query.Literal(crm.TextValue(entity))})
 	if err != nil || len(page.Items) == 0 {
-		return httpapi.Item{}, err
+		return api.Item{}, err
 	}
 	return page.Items[0], nil
 }
@@ -188,13 +189,13 @@ func (c *cli) roleRemove() *cobra.Command {
 	cmd := &cobra.Command{Use: "remove ROLE ENTITY", Short: `Remove a role's right for an entity, for which that for "*" then goes`, Args: want("ROLE", "ENTITY"), ValidArgsFunction: c.live(named("right", "role"))}
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := rightFor(ctx, api, args[0], args[1])
 			if err == nil && it.ID == "" {
 				err = &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the role has no right of its own for " + args[1] + "; tradepost role show lists those it has"}
 			}
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Delete(ctx, "right", it.ID, it.Token, w)
 		})

@@ -7,8 +7,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/rollout"
 	"github.com/tradepost-crm/tradepost/wan"
 )
@@ -25,23 +26,23 @@ const (
 )
 
 // followRollout writes the bundles of the newest rollout, and tells of its steps until it ends.
-func (c *cli) followRollout(ctx context.Context, api *httpapi.Client, flags rolloutFlags) error {
-	p, err := api.Placement(ctx, crm.Demand{})
+func (c *cli) followRollout(ctx context.Context, cl *client.Client, flags rolloutFlags) error {
+	p, err := cl.Placement(ctx, crm.Demand{})
 	if err != nil {
 		return err
 	}
 	if p.Plan == nil {
 		return usage("PLAN", "none was applied yet; `tradepost plan FILE --save PLAN` makes one")
 	}
-	if err := c.writeSiteBundles(ctx, api, p, flags.bundles); err != nil {
+	if err := c.writeSiteBundles(ctx, cl, p, flags.bundles); err != nil {
 		c.note("Rollout %d waits for its new nodes; `tradepost apply --bundles DIR` writes their bundles.", p.Serial)
 		return err
 	}
 	if p.Leaves {
-		c.note("The plan removes the node at %s: to see the last steps, follow it at a master that stays.", api.BaseURL)
+		c.note("The plan removes the node at %s: to see the last steps, follow it at a master that stays.", cl.BaseURL)
 	}
-	for told := (rollout.Progress{Serial: p.Serial}); ; {
-		if p.Serial != told.Serial || p.State == rollout.Aborted {
+	for told := (api.Progress{Serial: p.Serial}); ; {
+		if p.Serial != told.Serial || p.State == api.RolloutAborted {
 			return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("rollout %d", told.Serial), Message: "it was aborted, or another has followed it: see `tradepost placement history`"}
 		}
 		c.tellSteps(told, p)
@@ -52,14 +53,14 @@ func (c *cli) followRollout(ctx context.Context, api *httpapi.Client, flags roll
 		if p.Leaves {
 			patience = leavingSilence
 		}
-		if p, err = c.nextPlacement(ctx, api, patience); err != nil {
+		if p, err = c.nextPlacement(ctx, cl, patience); err != nil {
 			c.note("The rollout goes on without this terminal; `tradepost apply` at any master follows it again.")
 			return err
 		}
 	}
 }
 
-func (c *cli) tellSteps(told rollout.Progress, p httpapi.Placement) {
+func (c *cli) tellSteps(told api.Progress, p api.Placement) {
 	for i := told.Done; i < p.Done; i++ {
 		c.note("%3d/%d done    %s", i+1, p.Steps, p.Plan.Steps[i])
 	}
@@ -69,43 +70,43 @@ func (c *cli) tellSteps(told rollout.Progress, p httpapi.Placement) {
 }
 
 // nextPlacement asks for what the leader has, so that a master that is cut off is not taken for a slow rollout.
-func (c *cli) nextPlacement(ctx context.Context, api *httpapi.Client, patience time.Duration) (p httpapi.Placement, err error) {
+func (c *cli) nextPlacement(ctx context.Context, cl *client.Client, patience time.Duration) (p api.Placement, err error) {
 	for since, first := c.now(), true; ; first = false {
 		select {
 		case <-ctx.Done():
 			return p, ctx.Err()
 		case <-time.After(rolloutPoll):
 		}
-		p, err = api.Placement(ctx, crm.Demand{Level: crm.Leader})
+		p, err = cl.Placement(ctx, crm.Demand{Level: crm.Leader})
 		if exit := exitCode(err); exit != exitUnavailable && exit != exitDeadline || ctx.Err() != nil || c.now().Sub(since) > patience {
 			return p, err
 		}
 		if first {
-			c.note("%s does not answer, or knows no leader; asking again for %s", api.BaseURL, patience)
+			c.note("%s does not answer, or knows no leader; asking again for %s", cl.BaseURL, patience)
 		}
 	}
 }
 
-func (c *cli) writeSiteBundles(ctx context.Context, api *httpapi.Client, p httpapi.Placement, dir string) error {
+func (c *cli) writeSiteBundles(ctx context.Context, cl *client.Client, p api.Placement, dir string) error {
 	for _, v := range p.Vacancies {
 		name := filepath.Join(dir, fmt.Sprintf("rollout-%d-%s.tar.gz", p.Serial, filepath.Base(wan.Key(v.Name))))
 		if p.Simulated {
 			c.note("%s: tradepost dev starts the node.", v.Name)
 		} else if _, err := c.readFile(name); err == nil {
 			c.note("%s: its bundle is %s; delete that for a new join string.", v.Name, name)
-		} else if err := c.writeSiteBundle(ctx, api, v, name); err != nil {
+		} else if err := c.writeSiteBundle(ctx, cl, v, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *cli) writeSiteBundle(ctx context.Context, api *httpapi.Client, v rollout.Vacancy, name string) error {
+func (c *cli) writeSiteBundle(ctx context.Context, cl *client.Client, v api.Vacancy, name string) error {
 	f, err := c.create(name)
 	if err != nil {
 		return failed("write", name, err)
 	}
-	token, err := api.CreateToken(ctx, v.Site, string(v.Role().Joined()), bundleLife)
+	token, err := cl.CreateToken(ctx, v.Site, string(rollout.RoleOf(v).Joined()), bundleLife)
 	if err == nil {
 		err = rollout.Bundle{Vacancy: v, JoinString: token.Token, Made: c.now()}.Write(f)
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
-
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -108,7 +107,7 @@ func (c *cli) settle(cmd *cobra.Command) error {
 }
 
 // client returns the client of the node at --addr.
-func (c *cli) client() (*httpapi.Client, error) {
+func (c *cli) client() (*client.Client, error) {
 	token, err := c.token()
 	if err != nil {
 		return nil, err
@@ -118,7 +117,7 @@ func (c *cli) client() (*httpapi.Client, error) {
 		addr = "http://" + addr
 	}
 	c.asked = addr
-	return &httpapi.Client{BaseURL: addr, Token: token, HTTP: &http.Client{Timeout: c.timeout}, Failover: c.failover(addr, token)}, nil
+	return &client.Client{BaseURL: addr, Token: token, HTTP: &http.Client{Timeout: c.timeout}, Failover: c.failover(addr, token)}, nil
 }
 
 // token reads the bearer token. Where no file is named and none lies in the

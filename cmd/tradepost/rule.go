@@ -8,9 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) ruleCommand() *cobra.Command {
@@ -36,8 +37,8 @@ func (r *ruleFlags) register(c *cli, cmd *cobra.Command) {
 }
 
 // given returns the fields whose flags were used.
-func (r *ruleFlags) given(cmd *cobra.Command) httpapi.Fields {
-	out := httpapi.Fields{}
+func (r *ruleFlags) given(cmd *cobra.Command) api.Fields {
+	out := api.Fields{}
 	for name, value := range map[string]string{"entity": r.entity, "kind": r.kind, "field": r.field, "expression": r.expression, "message": r.message} {
 		if cmd.Flags().Changed(name) {
 			out[name] = value
@@ -63,7 +64,7 @@ func (c *cli) ruleAdd() *cobra.Command {
 		}
 		fields := rule.given(cmd)
 		fields["name"], fields["kind"], fields["active"] = args[0], rule.kind, true
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			return api.Create(ctx, "rule", fields, w)
 		})
 	}
@@ -76,16 +77,16 @@ func (c *cli) ruleList() *cobra.Command {
 	cmd.Flags().StringVar(&entity, "entity", "", "only those about its records")
 	c.completeFlag(cmd, "entity", entityNames)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		q := httpapi.Query{Sort: "entity,name"}
+		q := client.Query{Sort: "entity,name"}
 		if entity != "" {
 			q.Filter = "entity == " + query.Literal(crm.TextValue(entity))
 		}
-		var items []httpapi.Item
-		for it, err := range api.List(cmd.Context(), "rule", q) {
+		var items []api.Item
+		for it, err := range cl.List(cmd.Context(), "rule", q) {
 			if err != nil {
 				return err
 			}
@@ -97,13 +98,13 @@ func (c *cli) ruleList() *cobra.Command {
 }
 
 // ruleNamed finds a rule by its name.
-func ruleNamed(ctx context.Context, api *httpapi.Client, name string) (httpapi.Item, error) {
-	page, _, err := api.Page(ctx, "rule", httpapi.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
+func ruleNamed(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
+	page, _, err := cl.Page(ctx, "rule", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err != nil {
-		return httpapi.Item{}, err
+		return api.Item{}, err
 	}
 	if len(page.Items) == 0 {
-		return httpapi.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such rule; tradepost rule list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such rule; tradepost rule list shows them"}
 	}
 	return page.Items[0], nil
 }
@@ -147,10 +148,10 @@ func (c *cli) ruleEdit() *cobra.Command {
 		if len(fields) == 0 {
 			return usage("rule edit", "say what to change, as --expression or --active=false")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := ruleNamed(ctx, api, args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Patch(ctx, "rule", it.ID, it.Token, fields, w)
 		})
@@ -163,10 +164,10 @@ func (c *cli) ruleRemove() *cobra.Command {
 	cmd := &cobra.Command{Use: "remove NAME", Short: "Remove a rule", Args: want("NAME"), ValidArgsFunction: c.live(named("rule", "name"))}
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := ruleNamed(ctx, api, args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Delete(ctx, "rule", it.ID, it.Token, w)
 		})
@@ -188,17 +189,17 @@ rule add takes; both together test a change. Nothing is changed.`,
 	rule.register(c, cmd)
 	detailedFlag(cmd, &detailed, "a record breaks the rule")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		t := httpapi.RuleText{Kind: rule.kind}
+		t := api.RuleText{Kind: rule.kind}
 		if len(args) > 0 {
-			it, err := ruleNamed(cmd.Context(), api, args[0])
+			it, err := ruleNamed(cmd.Context(), cl, args[0])
 			if err != nil {
 				return err
 			}
-			t = httpapi.RuleText{Name: args[0], Entity: it.Text("entity"), Kind: it.Text("kind"), Field: it.Text("field"), Expression: it.Text("expression"), Message: it.Text("message")}
+			t = api.RuleText{Name: args[0], Entity: it.Text("entity"), Kind: it.Text("kind"), Field: it.Text("field"), Expression: it.Text("expression"), Message: it.Text("message")}
 		}
 		for name, into := range map[string]*string{"entity": &t.Entity, "kind": &t.Kind, "field": &t.Field, "expression": &t.Expression, "message": &t.Message} {
 			if f := cmd.Flags().Lookup(name); f.Changed {
@@ -208,7 +209,7 @@ rule add takes; both together test a change. Nothing is changed.`,
 		if t.Entity == "" || t.Expression == "" {
 			return usage("rule test", "name a rule, or say with --entity and --expression what to test")
 		}
-		trial, err := api.TestRule(cmd.Context(), t)
+		trial, err := cl.TestRule(cmd.Context(), t)
 		if err != nil {
 			return err
 		}
@@ -226,17 +227,17 @@ func (c *cli) ruleApply() *cobra.Command {
 		Long: `Work out a computed field of the records that are there. Without it each gets
 its value with its next edit. If it is broken off, run it again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := c.client()
+			cl, err := c.client()
 			if err != nil {
 				return err
 			}
-			var done httpapi.RuleApplied
+			var done api.RuleApplied
 			for more := true; more; more = done.Next != "" {
-				page, err := api.ApplyRule(cmd.Context(), args[0], done.Next)
+				page, err := cl.ApplyRule(cmd.Context(), args[0], done.Next)
 				if err != nil {
 					return err
 				}
-				done = httpapi.RuleApplied{Checked: done.Checked + page.Checked, Changed: done.Changed + page.Changed, Kept: done.Kept + page.Kept, Next: page.Next}
+				done = api.RuleApplied{Checked: done.Checked + page.Checked, Changed: done.Changed + page.Changed, Kept: done.Kept + page.Kept, Next: page.Next}
 			}
 			return c.print(one(done), func(w io.Writer) {
 				fmt.Fprintf(w, "%d of %d records had another value\n", done.Changed, done.Checked)
@@ -248,7 +249,7 @@ its value with its next edit. If it is broken off, run it again.`,
 	}
 }
 
-func tellTrial(w io.Writer, t httpapi.RuleText, trial httpapi.RuleTrial) {
+func tellTrial(w io.Writer, t api.RuleText, trial api.RuleTrial) {
 	what := "break the rule"
 	if t.Kind == string(crm.RuleDefault) || t.Kind == string(crm.RuleComputed) {
 		what = "would get another value"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func TestRuleLife(t *testing.T) {
@@ -28,7 +28,7 @@ func TestRuleLife(t *testing.T) {
 		t.Errorf("a rule that a record breaks: exit %d", r.code)
 	}
 	wants(t, ok(t, d, "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
-	var out struct{ Item httpapi.RuleTrial }
+	var out struct{ Item api.RuleTrial }
 	must(t, json.Unmarshal([]byte(ok(t, d, "rule", "test", "won", "--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")), &out))
 	if out.Item.Broken != 2 || out.Item.Checked != 2 || !strings.Contains(out.Item.Examples[0].Message, `would be "call", not ""`) {
 		t.Errorf("%+v", out.Item)

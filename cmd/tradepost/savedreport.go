@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) reportList() *cobra.Command {
@@ -53,7 +53,7 @@ func (c *cli) reportSave() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Entity, r.Name = args[0], args[1]
 		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = s.Group, s.Measure, s.Filter, s.Period, s.Sort, s.Limit, s.Currency, s.RateDate
-		return c.edit(cmd, &wait, func(ctx context.Context, cl *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			return cl.SaveReport(ctx, r, w)
 		})
 	}
@@ -93,10 +93,10 @@ func (c *cli) reportRemove() *cobra.Command {
 	cmd := &cobra.Command{Use: "remove NAME", Short: "Forget a saved report; the records stay", Args: want("NAME")}
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			r, err := findReport(ctx, api, args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Delete(ctx, "saved_report", r.ID, "", w)
 		})
@@ -105,7 +105,7 @@ func (c *cli) reportRemove() *cobra.Command {
 }
 
 // findReport returns the saved report that a name or an id stands for.
-func findReport(ctx context.Context, cl *httpapi.Client, name string) (api.SavedReport, error) {
+func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedReport, error) {
 	reports, err := cl.SavedReports(ctx)
 	var known []string
 	for _, r := range reports {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
@@ -49,7 +49,7 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		api := &httpapi.Client{BaseURL: "http://" + args[0], HTTP: &http.Client{Timeout: time.Second}}
+		api := &client.Client{BaseURL: "http://" + args[0], HTTP: &http.Client{Timeout: time.Second}}
 		c := &cli{world: &world{readFile: os.ReadFile}, tokenFile: ts.MkAbs(args[1])}
 		var err error
 		if api.Token, err = c.token(); err == nil {

@@ -8,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // newPassword asks a person twice, or reads one line of what is piped in. It is never an
@@ -35,18 +36,18 @@ func (c *cli) newPassword(email string) (string, error) {
 }
 
 // ofUser returns a command about the user with an e-mail address.
-func (c *cli) ofUser(cmd *cobra.Command, run func(cmd *cobra.Command, api *httpapi.Client, user httpapi.Item) error) *cobra.Command {
+func (c *cli) ofUser(cmd *cobra.Command, run func(cmd *cobra.Command, cl *client.Client, user api.Item) error) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = want("EMAIL"), c.live(named("user", "email"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		user, err := userWith(cmd.Context(), api, args[0])
+		user, err := userWith(cmd.Context(), cl, args[0])
 		if err != nil {
 			return err
 		}
-		return run(cmd, api, user)
+		return run(cmd, cl, user)
 	}
 	return cmd
 }
@@ -57,10 +58,10 @@ func (c *cli) userPassword() *cobra.Command {
 		Long: `Give a user a new password, and sign him out everywhere. It is read from the
 terminal, or from standard input if that is a file or a pipe.`,
 		Example: "  tradepost user password ana@example.com\n  cat password.txt | tradepost user password ana@example.com",
-	}, func(cmd *cobra.Command, api *httpapi.Client, user httpapi.Item) error {
+	}, func(cmd *cobra.Command, cl *client.Client, user api.Item) error {
 		password, err := c.newPassword(user.Text("email"))
 		if err == nil {
-			err = api.SetPassword(cmd.Context(), user.ID, password)
+			err = cl.SetPassword(cmd.Context(), user.ID, password)
 		}
 		if err != nil {
 			return err
@@ -78,12 +79,12 @@ func (c *cli) userInvite() *cobra.Command {
 It is a secret: give it to nobody else. The link before it is void. With --mail the
 node sends it to the user instead, if its settings name a mail server.`,
 		Example: "  tradepost user invite ana@example.com --mail\n  tradepost user invite ana@example.com --afresh",
-	}, func(cmd *cobra.Command, api *httpapi.Client, user httpapi.Item) error {
-		in, err := api.Invite(cmd.Context(), user.ID, afresh, mail)
+	}, func(cmd *cobra.Command, cl *client.Client, user api.Item) error {
+		in, err := cl.Invite(cmd.Context(), user.ID, afresh, mail)
 		if err != nil {
 			return err
 		}
-		return c.print(one(in), invited(api, in))
+		return c.print(one(in), invited(cl, in))
 	})
 	cmd.Flags().BoolVar(&mail, "mail", false, "send the link to the user's e-mail address")
 	cmd.Flags().BoolVar(&afresh, "afresh", false, "the user has lost his telephone or passkeys: remove them, and his password, and sign him out everywhere")
@@ -91,13 +92,13 @@ node sends it to the user instead, if its settings name a mail server.`,
 }
 
 // invited writes the link for who is to pass it on, or whom it was sent to.
-func invited(api *httpapi.Client, in httpapi.Invitation) func(io.Writer) {
+func invited(cl *client.Client, in api.Invitation) func(io.Writer) {
 	return func(w io.Writer) {
 		if in.SentTo != "" {
 			fmt.Fprintln(w, "sent to", in.SentTo)
 			return
 		}
-		fmt.Fprintln(w, strings.TrimRight(api.BaseURL, "/")+in.Path)
+		fmt.Fprintln(w, strings.TrimRight(cl.BaseURL, "/")+in.Path)
 	}
 }
 
@@ -107,8 +108,8 @@ func (c *cli) userSignOut() *cobra.Command {
 		Long: `Sign a user out at every node; his tokens end too. A branch that is cut off hears of
 it when its line is back.`,
 		Example: "  tradepost user signout ana@example.com",
-	}, func(cmd *cobra.Command, api *httpapi.Client, user httpapi.Item) error {
-		if err := api.SignOut(cmd.Context(), user.ID); err != nil {
+	}, func(cmd *cobra.Command, cl *client.Client, user api.Item) error {
+		if err := cl.SignOut(cmd.Context(), user.ID); err != nil {
 			return err
 		}
 		return c.printDone("signed out everywhere:", user.Text("email"))

@@ -6,9 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) siteCommand() *cobra.Command {
@@ -33,7 +34,7 @@ func (c *cli) siteAdd() *cobra.Command {
 	c.completeFlag(cmd, "home", named("territory", "code"))
 	c.completeFlag(cmd, "territories", named("territory", "code"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := httpapi.Fields{"name": args[0]}
+		fields := api.Fields{"name": args[0]}
 		for name, value := range map[string]string{"city": city, "country": country, "home_territory": home} {
 			if value != "" {
 				fields[name] = value
@@ -42,8 +43,8 @@ func (c *cli) siteAdd() *cobra.Command {
 		if len(territories) > 0 {
 			fields["territories"] = territories
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			return api.Create(ctx, "site", fields, w)
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			return cl.Create(ctx, "site", fields, w)
 		})
 	}
 	return cmd
@@ -62,12 +63,12 @@ nothing until the line is back. docs/rights.md explains why.`,
 		if err != nil {
 			return usage("site lease", "say a number of hours, as 72")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			it, err := siteID(ctx, api, args[0])
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			it, err := siteID(ctx, cl, args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
-			return api.Patch(ctx, "site", it.ID, it.Token, httpapi.Fields{"lease_hours": hours}, w)
+			return cl.Patch(ctx, "site", it.ID, it.Token, api.Fields{"lease_hours": hours}, w)
 		})
 	}
 	return cmd
@@ -76,12 +77,12 @@ nothing until the line is back. docs/rights.md explains why.`,
 // recordsOf lists all records of a system entity with the fields as columns.
 func (c *cli) recordsOf(entity, short string, fields ...string) *cobra.Command {
 	return &cobra.Command{Use: "list", Short: short, Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		var items []httpapi.Item
-		for it, err := range api.List(cmd.Context(), entity, httpapi.Query{Sort: fields[0]}) {
+		var items []api.Item
+		for it, err := range cl.List(cmd.Context(), entity, client.Query{Sort: fields[0]}) {
 			if err != nil {
 				return err
 			}
@@ -92,7 +93,7 @@ func (c *cli) recordsOf(entity, short string, fields ...string) *cobra.Command {
 }
 
 // itemGrid shows fields of records; "id" is the record's own.
-func itemGrid(items []httpapi.Item, fields []string) *grid {
+func itemGrid(items []api.Item, fields []string) *grid {
 	g := columns(fields...)
 	for i := range items {
 		row := make([]any, len(fields))
@@ -107,13 +108,13 @@ func itemGrid(items []httpapi.Item, fields []string) *grid {
 }
 
 // siteID finds a site by its name.
-func siteID(ctx context.Context, api *httpapi.Client, name string) (httpapi.Item, error) {
-	page, _, err := api.Page(ctx, "site", httpapi.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
+func siteID(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
+	page, _, err := cl.Page(ctx, "site", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err != nil {
-		return httpapi.Item{}, err
+		return api.Item{}, err
 	}
 	if len(page.Items) == 0 {
-		return httpapi.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; tradepost site list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; tradepost site list shows them"}
 	}
 	return page.Items[0], nil
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/node"
 )
@@ -62,10 +62,10 @@ on its way, the master keeps what changes meanwhile beside it.`,
 }
 
 // withoutTimeout returns a client for what takes as long as the database is large.
-func withoutTimeout(api *httpapi.Client) *httpapi.Client {
+func withoutTimeout(api *client.Client) *client.Client {
 	unlimited := *api.HTTP
 	unlimited.Timeout = 0
-	return &httpapi.Client{BaseURL: api.BaseURL, Token: api.Token, HTTP: &unlimited}
+	return &client.Client{BaseURL: api.BaseURL, Token: api.Token, HTTP: &unlimited}
 }
 
 func (c *cli) snapshotInspect() *cobra.Command {

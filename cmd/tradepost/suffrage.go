@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 func (c *cli) nodePromote() *cobra.Command {
@@ -17,7 +17,7 @@ node list shows. It becomes a voter once it is healthy and has caught up; the co
 waits for that. Ask any master. Give an odd number of masters a vote: two of three or
 three of five must reach each other to decide.`,
 		Args: want("NODE"),
-		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, args []string) error {
+		RunE: c.atNode(func(ctx context.Context, api *client.Client, args []string) error {
 			number, err := nodeNumber(args[0])
 			if err != nil {
 				return err
@@ -38,7 +38,7 @@ serves on; if it leads it hands over first. This is refused if no healthy majori
 be left, and you are asked if fewer voters than the autopilot's min-quorum would be.
 To move a vote, promote first and demote then. Ask any master.`,
 		Args: want("NODE"),
-		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, args []string) error {
+		RunE: c.atNode(func(ctx context.Context, api *client.Client, args []string) error {
 			number, err := nodeNumber(args[0])
 			if err != nil {
 				return err

@@ -6,9 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) territoryCommand() *cobra.Command {
@@ -26,8 +27,8 @@ func (c *cli) territoryAdd() *cobra.Command {
 		if name == "" {
 			name = args[0]
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
-			return api.Create(ctx, "territory", httpapi.Fields{"code": args[0], "name": name}, w)
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			return cl.Create(ctx, "territory", api.Fields{"code": args[0], "name": name}, w)
 		})
 	}
 	return cmd
@@ -60,20 +61,20 @@ func (c *cli) territoryRevoke() *cobra.Command {
 
 // changeGrants adds to or removes from the set of a site's territories.
 func (c *cli) changeGrants(cmd *cobra.Command, wait *waitFlag, verb, site string, codes []string) error {
-	return c.edit(cmd, wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+	return c.edit(cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 		for _, code := range codes {
-			page, _, err := api.Page(ctx, "territory", httpapi.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
+			page, _, err := cl.Page(ctx, "territory", client.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			if len(page.Items) == 0 && code != "shared" {
-				return httpapi.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; tradepost territory list shows them"}
+				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; tradepost territory list shows them"}
 			}
 		}
-		it, err := siteID(ctx, api, site)
+		it, err := siteID(ctx, cl, site)
 		if err != nil {
-			return httpapi.Edited{}, err
+			return client.Edited{}, err
 		}
-		return api.Patch(ctx, "site", it.ID, it.Token, httpapi.Fields{"territories": map[string][]string{verb: codes}}, w)
+		return cl.Patch(ctx, "site", it.ID, it.Token, api.Fields{"territories": map[string][]string{verb: codes}}, w)
 	})
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 func (c *cli) tokenCommand() *cobra.Command {
@@ -34,17 +34,17 @@ and only until --ttl has passed. Ask a master.`,
 		if site == "" {
 			return usage("--site", "name the site of the new node; tradepost site list shows them")
 		}
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		t, err := api.CreateToken(cmd.Context(), site, role, ttl)
+		t, err := cl.CreateToken(cmd.Context(), site, role, ttl)
 		if err != nil {
 			return err
 		}
 		v := struct {
 			SchemaVersion int `json:"schema_version"`
-			httpapi.JoinToken
+			api.JoinToken
 		}{schemaVersion, t}
 		return c.print(v, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/node"
 )
 
@@ -29,20 +29,20 @@ Keys: ` + liveKeys,
 	}
 	view.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
 		var before fleetFrame
 		return c.showLive(cmd.Context(), view, func(ctx context.Context) (_ frame, err error) {
 			f := fleetFrame{At: c.now()}
-			if err := api.Status(ctx, &f.Status); err != nil {
+			if err := cl.Status(ctx, &f.Status); err != nil {
 				return nil, err
 			}
-			if f.Nodes, err = api.Nodes(ctx); err != nil {
+			if f.Nodes, err = cl.Nodes(ctx); err != nil {
 				return nil, err
 			}
-			f.Nodes = slices.DeleteFunc(f.Nodes, func(n httpapi.NodeText) bool { return n.Status == "removed" })
+			f.Nodes = slices.DeleteFunc(f.Nodes, func(n api.NodeText) bool { return n.Status == "removed" })
 			if !before.At.IsZero() && f.At.After(before.At) && f.Status.Head >= before.Status.Head {
 				f.Decisions = new(float64(f.Status.Head-before.Status.Head) / f.At.Sub(before.At).Seconds())
 			}
@@ -55,10 +55,10 @@ Keys: ` + liveKeys,
 
 // A fleetFrame is the fleet at one moment.
 type fleetFrame struct {
-	At        time.Time          `json:"at"`
-	Status    node.Status        `json:"status"`               // of the node that was asked
-	Decisions *float64           `json:"decisions_per_second"` // since the frame before; null: not known
-	Nodes     []httpapi.NodeText `json:"nodes"`
+	At        time.Time      `json:"at"`
+	Status    node.Status    `json:"status"`               // of the node that was asked
+	Decisions *float64       `json:"decisions_per_second"` // since the frame before; null: not known
+	Nodes     []api.NodeText `json:"nodes"`
 }
 
 func (f fleetFrame) draw(order string) (head []string, table *grid, alarming []bool) {
@@ -93,14 +93,14 @@ func (f fleetFrame) lead() string {
 	return "CUT OFF: this is what it heard last"
 }
 
-func vitalsOf(n httpapi.NodeText) *httpapi.Vitals { return cmp.Or(n.Vitals, &httpapi.Vitals{}) }
+func vitalsOf(n api.NodeText) *api.Vitals { return cmp.Or(n.Vitals, &api.Vitals{}) }
 
-func (f fleetFrame) sorted(order string) []httpapi.NodeText {
-	weight := func(n httpapi.NodeText) float64 {
+func (f fleetFrame) sorted(order string) []api.NodeText {
+	weight := func(n api.NodeText) float64 {
 		v := vitalsOf(n)
 		return map[string]float64{"trouble": float64(len(f.troubles(n))), "requests": v.Requests, "lag": v.LagSeconds, "unsent": float64(v.Unsent), "rtt": n.RTTMillis}[order]
 	}
-	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b httpapi.NodeText) int {
+	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b api.NodeText) int {
 		if order == "site" {
 			return cmp.Compare(a.Site, b.Site)
 		}
@@ -108,7 +108,7 @@ func (f fleetFrame) sorted(order string) []httpapi.NodeText {
 	})
 }
 
-func (f fleetFrame) row(n httpapi.NodeText, troubles []string) []any {
+func (f fleetFrame) row(n api.NodeText, troubles []string) []any {
 	role, rtt := n.Role, "-"
 	if m := f.Status.MasterStatus; m != nil && m.Leader == n.Node || m == nil && vitalsOf(n).Leads {
 		role = "leader"
@@ -135,7 +135,7 @@ func wholeSeconds(seconds *float64) string {
 
 // troubles names what is wrong with a node. A master hears of all every few seconds, and need not wait until their
 // vitals are overdue.
-func (f fleetFrame) troubles(n httpapi.NodeText) (out []string) {
+func (f fleetFrame) troubles(n api.NodeText) (out []string) {
 	note := func(is bool, what string) {
 		if is {
 			out = append(out, what)

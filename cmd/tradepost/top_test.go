@@ -12,14 +12,14 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func TestTop_Screen(t *testing.T) {
 	f := fleetFrame{At: noon}
 	for i := range 200 {
-		f.Nodes = append(f.Nodes, httpapi.NodeText{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Vitals: &httpapi.Vitals{Connected: i != 150}})
+		f.Nodes = append(f.Nodes, api.NodeText{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Vitals: &api.Vitals{Connected: i != 150}})
 	}
 	var screen tea.Model = topScreen{liveView: liveView{orders: []string{"trouble", "site"}, order: "trouble"}, frame: f}
 	for _, step := range []struct {

@@ -14,8 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"gopkg.in/yaml.v3"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -88,7 +89,7 @@ func newBusyDesk(t *testing.T) (d *desk, account, conflict string) {
 	seen := made.Record.Token
 	ok(t, d, "record", "update", "account", account, "phone=+351 21 111 1111")
 	d.clash(account, seen)
-	var list listing[httpapi.Attention]
+	var list listing[api.Attention]
 	must(t, json.Unmarshal([]byte(ok(t, d, "conflict", "list", "-o", "json")), &list))
 	if len(list.Items) != 1 {
 		t.Fatalf("%d conflicts, want 1", len(list.Items))
@@ -110,7 +111,7 @@ func (d *desk) clash(account, seen string) {
 }
 
 func (d *desk) schema() *crm.Schema {
-	api := &httpapi.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(d.tb, d.token)))}
+	api := &client.Client{BaseURL: d.url, Token: strings.TrimSpace(string(readFile(d.tb, d.token)))}
 	s, err := api.Schema(context.Background())
 	must(d.tb, err)
 	return s

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) undoCommand() *cobra.Command {
@@ -30,7 +30,7 @@ listed. An undo is an edit: a second one makes the first edit again.`,
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t := httpapi.UndoText{DryRun: dry}
+		t := api.UndoText{DryRun: dry}
 		if len(args) == 1 {
 			return usage(args[0], "name both the node and the seq of the edit")
 		}
@@ -49,11 +49,11 @@ listed. An undo is an edit: a second one makes the first edit again.`,
 		if err != nil {
 			return err
 		}
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		done, err := api.Undo(cmd.Context(), t, w)
+		done, err := cl.Undo(cmd.Context(), t, w)
 		if err != nil {
 			return err
 		}
@@ -69,10 +69,10 @@ listed. An undo is an edit: a second one makes the first edit again.`,
 type undoneText struct {
 	SchemaVersion int  `json:"schema_version"`
 	DryRun        bool `json:"dry_run"`
-	httpapi.Undone
+	api.Undone
 }
 
-func (c *cli) printUndone(done httpapi.Undone, dry bool) error {
+func (c *cli) printUndone(done api.Undone, dry bool) error {
 	t := undoneText{schemaVersion, dry, done}
 	return c.print(t, t.write)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/checkup"
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/upgrade"
@@ -34,7 +34,7 @@ type upgradeText struct {
 	upgrade.Status
 }
 
-func (c *cli) upgradeStatus(ctx context.Context, api *httpapi.Client, _ []string) error {
+func (c *cli) upgradeStatus(ctx context.Context, api *client.Client, _ []string) error {
 	s, err := api.Upgrade(ctx)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ The exit code is 1 if the upgrade should not begin.`,
 		Args: want(),
 	}
 	detailedFlag(cmd, &detailed, "there is a warning")
-	cmd.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+	cmd.RunE = c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
 		var s node.Status
 		if err := api.Status(ctx, &s); err != nil {
 			return err
@@ -133,7 +133,7 @@ while the master still runs a release that does not know of holds.`,
 	}
 	cmd.Flags().StringVar(&dir, "dir", "", "directory of a master on this machine (default: ask the master at --addr)")
 	cmd.Flags().BoolVar(&release, "release", false, "end this master's hold")
-	cmd.RunE = c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) (err error) {
+	cmd.RunE = c.atNode(func(ctx context.Context, api *client.Client, _ []string) (err error) {
 		what := "upgrades are held by"
 		if release {
 			what = "upgrades are not held by"
@@ -161,7 +161,7 @@ func (c *cli) upgradeFinalize() *cobra.Command {
 does not run as a master afterwards. It is refused while a master is behind or away.
 Replicas may be upgraded later; new entities and fields wait for them. Ask any master.`,
 		Args: want(),
-		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
+		RunE: c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
 			s, err := api.Upgrade(ctx)
 			if err != nil {
 				return err
@@ -189,9 +189,9 @@ func (c *cli) upgradeRollback() *cobra.Command {
 the earlier program again, in order. Programs are installed by whatever installed the
 new one. It is refused once the upgrade is final. Ask a master with the new program.`,
 		Args: want(),
-		RunE: c.atNode(func(ctx context.Context, api *httpapi.Client, _ []string) error {
-			newest := httpapi.Asked{Demand: crm.Demand{Level: crm.Leader}}
-			if _, _, err := api.Page(ctx, "node", httpapi.Query{Limit: 1, Asked: newest}); crm.CodeOf(err) == crm.CodeNoLeader || crm.CodeOf(err) == crm.CodeStale {
+		RunE: c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
+			newest := client.Asked{Demand: crm.Demand{Level: crm.Leader}}
+			if _, _, err := api.Page(ctx, "node", client.Query{Limit: 1, Asked: newest}); crm.CodeOf(err) == crm.CodeNoLeader || crm.CodeOf(err) == crm.CodeStale {
 				c.note("no leader confirms what this master knows: if the others have finalized the upgrade, the earlier program will not run")
 			}
 			if _, err := wayBack(ctx, api); err != nil {
@@ -210,7 +210,7 @@ new one. It is refused once the upgrade is final. Ask a master with the new prog
 	}
 }
 
-func wayBack(ctx context.Context, api *httpapi.Client) ([]upgrade.Node, error) {
+func wayBack(ctx context.Context, api *client.Client) ([]upgrade.Node, error) {
 	s, err := api.Upgrade(ctx)
 	if err != nil {
 		return nil, err

@@ -7,9 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) userCommand() *cobra.Command {
@@ -36,8 +37,8 @@ func (u *userFlags) register(c *cli, cmd *cobra.Command) {
 }
 
 // given returns the fields whose flags were used.
-func (u *userFlags) given(cmd *cobra.Command) httpapi.Fields {
-	out := httpapi.Fields{}
+func (u *userFlags) given(cmd *cobra.Command) api.Fields {
+	out := api.Fields{}
 	for flag, set := range map[string]func(){"name": func() { out["name"] = u.name }, "role": func() { out["roles"] = u.roles }, "site": func() { out["site"] = u.site }, "team": func() { out["team"] = u.team }} {
 		if cmd.Flags().Changed(flag) {
 			set()
@@ -60,9 +61,9 @@ func (c *cli) userAdd() *cobra.Command {
 		if fields["email"] = args[0]; user.name == "" {
 			fields["name"] = args[0]
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			if err := knownRoles(ctx, api, user.roles); err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Create(ctx, "user", fields, w)
 		})
@@ -72,12 +73,12 @@ func (c *cli) userAdd() *cobra.Command {
 
 func (c *cli) userList() *cobra.Command {
 	return &cobra.Command{Use: "list", Short: "List the users with their roles", Args: want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		var items []httpapi.Item
-		for it, err := range api.List(cmd.Context(), "user", httpapi.Query{Sort: "email"}) {
+		var items []api.Item
+		for it, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
 			if err != nil {
 				return err
 			}
@@ -88,13 +89,13 @@ func (c *cli) userList() *cobra.Command {
 }
 
 // userWith finds a user by e-mail address.
-func userWith(ctx context.Context, api *httpapi.Client, email string) (httpapi.Item, error) {
-	page, _, err := api.Page(ctx, "user", httpapi.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
+func userWith(ctx context.Context, cl *client.Client, email string) (api.Item, error) {
+	page, _, err := cl.Page(ctx, "user", client.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
 	if err != nil {
-		return httpapi.Item{}, err
+		return api.Item{}, err
 	}
 	if len(page.Items) == 0 {
-		return httpapi.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; tradepost user list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; tradepost user list shows them"}
 	}
 	return page.Items[0], nil
 }
@@ -119,13 +120,13 @@ func (c *cli) userEdit() *cobra.Command {
 		if len(fields) == 0 {
 			return usage("user edit", "say what to change, as --role sales or --active=false")
 		}
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			if err := knownRoles(ctx, api, user.roles); err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			it, err := userWith(ctx, api, args[0])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Patch(ctx, "user", it.ID, it.Token, fields, w)
 		})

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/httpapi"
 	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/vault"
 )
@@ -139,21 +139,21 @@ the machine reads its data. A node that was removed gets none.`,
 		if err != nil {
 			return err
 		}
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		it, err := replicaRecord(cmd.Context(), api, number)
+		it, err := replicaRecord(cmd.Context(), cl, number)
 		if err != nil && crm.CodeOf(err) != crm.CodeGuard { // the master says what holds of one that was removed
 			return err
 		}
-		key, err := api.RecoveryKey(cmd.Context(), it.ID, lock, reason)
+		key, err := cl.RecoveryKey(cmd.Context(), it.ID, lock, reason)
 		if err != nil {
 			return err
 		}
 		v := struct {
 			SchemaVersion int `json:"schema_version"`
-			httpapi.Recovery
+			api.Recovery
 		}{schemaVersion, key}
 		return c.print(v, func(w io.Writer) { fmt.Fprintln(w, strings.ReplaceAll(key.Key, "-", " ")) })
 	}

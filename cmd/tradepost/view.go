@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/httpapi"
 )
 
 func (c *cli) viewCommand() *cobra.Command {
@@ -61,7 +61,7 @@ func (c *cli) viewSave() *cobra.Command {
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		v.Entity, v.Name = args[0], args[1]
-		return c.edit(cmd, &wait, func(ctx context.Context, cl *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			return cl.SaveView(ctx, v, w)
 		})
 	}
@@ -73,10 +73,10 @@ func (c *cli) viewRemove() *cobra.Command {
 	cmd := &cobra.Command{Use: "remove ENTITY NAME", Short: "Forget a view; the records stay", Args: want("ENTITY", "NAME"), ValidArgsFunction: c.live(entityNames)}
 	wait.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.edit(cmd, &wait, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+		return c.edit(cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			v, err := findView(ctx, api, args[0], args[1])
 			if err != nil {
-				return httpapi.Edited{}, err
+				return client.Edited{}, err
 			}
 			return api.Delete(ctx, "saved_view", v.ID, "", w)
 		})
@@ -85,7 +85,7 @@ func (c *cli) viewRemove() *cobra.Command {
 }
 
 // findView returns the view that a name or an id stands for.
-func findView(ctx context.Context, cl *httpapi.Client, entity, name string) (api.View, error) {
+func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
 	views, err := cl.Views(ctx, entity)
 	var known []string
 	for _, v := range views {
@@ -105,7 +105,7 @@ func (c *cli) favouriteCommand() *cobra.Command {
 	adding := &cobra.Command{
 		Use: "add ENTITY ID", Short: "Keep a record at hand", Args: want("ENTITY", "ID"), ValidArgsFunction: c.live(entityNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.edit(cmd, &add, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return c.edit(cmd, &add, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.AddFavourite(ctx, args[0], args[1], w)
 			})
 		},
@@ -113,7 +113,7 @@ func (c *cli) favouriteCommand() *cobra.Command {
 	removing := &cobra.Command{
 		Use: "remove ID", Short: "Make a record no favourite any more", Args: want("ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.edit(cmd, &remove, func(ctx context.Context, api *httpapi.Client, w httpapi.Wait) (httpapi.Edited, error) {
+			return c.edit(cmd, &remove, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.RemoveFavourite(ctx, args[0], w)
 			})
 		},

@@ -6,18 +6,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
+	"github.com/tradepost-crm/tradepost/client"
 )
 
 func (c *cli) wanCommand() *cobra.Command {
 	return grouped(&cobra.Command{Use: "wan", Short: "Measure the lines between sites; cut and heal those of tradepost dev"},
 		c.wanProbe(), c.wanMatrix(), c.wanLinks(), c.wanHistory(), c.wanDemand(), c.wanImport(), c.wanExport(),
-		c.wanChange("cut SITE", "Cut a site off the simulated WAN", want("SITE"), "cut", (*httpapi.Client).CutWan),
-		c.wanChange("heal [SITE]", "Mend the simulated lines of a site, or all", want("[SITE]"), "healed", (*httpapi.Client).HealWan),
+		c.wanChange("cut SITE", "Cut a site off the simulated WAN", want("SITE"), "cut", (*client.Client).CutWan),
+		c.wanChange("heal [SITE]", "Mend the simulated lines of a site, or all", want("[SITE]"), "healed", (*client.Client).HealWan),
 		c.wanShow())
 }
 
-func (c *cli) wanChange(use, short string, args cobra.PositionalArgs, word string, change func(*httpapi.Client, context.Context, string) error) *cobra.Command {
+func (c *cli) wanChange(use, short string, args cobra.PositionalArgs, word string, change func(*client.Client, context.Context, string) error) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: args, ValidArgsFunction: c.live(named("site", "name")), RunE: func(cmd *cobra.Command, args []string) error {
 		api, err := c.client()
 		if err != nil {

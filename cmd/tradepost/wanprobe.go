@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/probe"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/wan"
 )
 
@@ -61,39 +61,39 @@ that has no node.`,
 }
 
 // probeFromHere measures the way to each node, and has the node of api keep that unless as is empty.
-func (c *cli) probeFromHere(ctx context.Context, api *httpapi.Client, as string) ([]wan.Link, error) {
-	nodes, err := api.Nodes(ctx)
+func (c *cli) probeFromHere(ctx context.Context, cl *client.Client, as string) ([]wan.Link, error) {
+	nodes, err := cl.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n httpapi.NodeText) bool { return n.Status == "removed" })
-	links, trains := make([]wan.Link, len(nodes)), make([]probe.Train, len(nodes))
+	nodes = slices.DeleteFunc(nodes, func(n api.NodeText) bool { return n.Status == "removed" })
+	links, trains := make([]wan.Link, len(nodes)), make([]wan.Train, len(nodes))
 	var calls errgroup.Group
 	calls.SetLimit(16)
 	for i, n := range nodes {
 		calls.Go(func() error {
-			rtts, err := echo(ctx, api, n)
+			rtts, err := echo(ctx, cl, n)
 			links[i] = wan.Link{From: cmp.Or(as, "here"), To: cmp.Or(n.City, n.Site), ToNode: uint32(n.Node), Source: wan.HTTP,
-				Probes: 1, Probed: c.now(), Loss: float64(probe.Echoes-len(rtts)) / probe.Echoes, Stats: wan.Summarize(rtts)}
+				Probes: 1, Probed: c.now(), Loss: float64(wan.Echoes-len(rtts)) / wan.Echoes, Stats: wan.Summarize(rtts)}
 			if err != nil {
 				links[i].Error = err.Error()
 			}
-			trains[i] = probe.NewTrain(uint32(n.Node), rtts)
+			trains[i] = wan.NewTrain(uint32(n.Node), rtts)
 			return ctx.Err()
 		})
 	}
 	if err := calls.Wait(); err != nil || as == "" {
 		return links, err
 	}
-	return links, api.RecordWan(ctx, as, trains)
+	return links, cl.RecordWan(ctx, as, trains)
 }
 
 // echo measures the way to a node. It goes without the token, for the address may be only what a branch claims.
-func echo(ctx context.Context, api *httpapi.Client, n httpapi.NodeText) ([]time.Duration, error) {
-	scheme, _, _ := strings.Cut(api.BaseURL, "://")
-	to := &httpapi.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: api.HTTP}
+func echo(ctx context.Context, cl *client.Client, n api.NodeText) ([]time.Duration, error) {
+	scheme, _, _ := strings.Cut(cl.BaseURL, "://")
+	to := &client.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: cl.HTTP}
 	if n.Self {
-		to.BaseURL = api.BaseURL
+		to.BaseURL = cl.BaseURL
 	}
 	return to.Echo(ctx)
 }

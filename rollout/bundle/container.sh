@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the {{.Node.Role}} of {{.Node.Site}} in a container, with this directory as {{.Etc}}. ENGINE=podman takes another engine.
+# Runs the {{.Role}} of {{.Node.Site}} in a container, with this directory as {{.Etc}}. ENGINE=podman takes another engine.
 set -eu
 image=${1:?name the image, as {{.Image}}:VERSION}
 cd "$(dirname "$0")"
@@ -9,5 +9,5 @@ chmod 0640 web.crt web.key
 {{end -}}
 chmod a+rX . tradepost.yaml # the image's user owns nothing here
 run() { "${ENGINE:-docker}" run --network host -v tradepost:{{.Dir}} -v "$PWD":{{.Etc}}:ro "$@" --config {{.Config}}; }
-run --rm -i "$image" join - --role {{.Node.Role}} <join.txt
+run --rm -i "$image" join - --role {{.Role}} <join.txt
 run -d --name tradepost --restart unless-stopped "$image" serve

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Joins this machine as the {{.Node.Role}} of {{.Node.Site}}, under systemd. Run it as root, with the program at {{.Program}}.
+# Joins this machine as the {{.Role}} of {{.Node.Site}}, under systemd. Run it as root, with the program at {{.Program}}.
 set -eu
 cd "$(dirname "$0")"
 if [ -e {{.Dir}}/node.json ]; then
@@ -14,6 +14,6 @@ install -b -m 0640 -g {{.User}} web.crt web.key {{.Etc}}
 {{end -}}
 install -d -m 0700 -o {{.User}} -g {{.User}} {{.Dir}}
 systemctl list-unit-files tradepost.service | grep -q '^tradepost' || install -D -m 0644 tradepost.service /etc/systemd/system/tradepost.service
-runuser -u {{.User}} -- {{.Program}} join - --role {{.Node.Role}} --config {{.Config}} <join.txt
+runuser -u {{.User}} -- {{.Program}} join - --role {{.Role}} --config {{.Config}} <join.txt
 systemctl daemon-reload
 systemctl enable --now tradepost

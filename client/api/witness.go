@@ -1,0 +1,4 @@
+package api
+
+// HeaderReason says why somebody looks or acts.
+const HeaderReason = "Tradepost-Reason"

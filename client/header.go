@@ -1,0 +1,20 @@
+package client
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// parseFreshness reads what the block wrote.
+func parseFreshness(h http.Header) crm.Freshness {
+	var f crm.Freshness
+	f.Mark, _ = api.ParseMark(h.Get(api.HeaderMark))
+	f.AsOf, _ = time.Parse(time.RFC3339Nano, h.Get(api.HeaderAsOf))
+	f.Pending, _ = strconv.Atoi(h.Get(api.HeaderPending))
+	f.Connected = h.Get(api.HeaderConnected) == "true"
+	return f
+}

@@ -1,0 +1,14 @@
+package client
+
+import (
+	"context"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+// History returns what the node knows of a record's past.
+func (c *Client) History(ctx context.Context, entity, id string) (api.RecordHistory, error) {
+	var out api.RecordHistory
+	_, err := c.do(ctx, request{method: "GET", path: path(entity, id, "history")}, &out)
+	return out, err
+}
