@@ -1,6 +1,6 @@
 # Go 1.26 and Node.js 20.19 with npm are needed. `make demo` runs a cluster on this machine. README.md describes the test tiers.
 GO      ?= go
-TOOL     = $(GO) tool -modfile=tools/go.mod
+TOOL     = $(GO) tool -modfile=test/tools/go.mod
 PACKAGES = ./...
 FUZZTIME ?= 10s
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
@@ -14,10 +14,10 @@ GOTEST = GOGC=400 $(GO) test -vet=off
 # Every build tag in the repository, for vet and staticcheck.
 TAGS = grafana
 # Packages with tests that need real processes, root or other programs.
-E2E_PACKAGES = ./processtest ./lossyfs ./backup ./monitor ./node ./httpapi ./cmd/tradepost
+E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio nft ip tc
 # Packages whose goroutines share state.
-RACE_PACKAGES = ./master ./replica ./session ./gossip ./jobs ./audit ./node
+RACE_PACKAGES = ./master ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
@@ -34,7 +34,7 @@ PACKAGE_VERSION ?= $(subst -,.,$(patsubst v%,%,$(shell git describe --tags --mat
 packages: build
 	mkdir -p dist
 	for kind in deb rpm; do \
-	  PACKAGE_VERSION=$(PACKAGE_VERSION) PACKAGE_ARCH=$$($(GO) env GOARCH) $(NFPM) package -f packaging/nfpm.yaml -p $$kind -t dist || exit 1; \
+	  PACKAGE_VERSION=$(PACKAGE_VERSION) PACKAGE_ARCH=$$($(GO) env GOARCH) $(NFPM) package -f configs/packaging/nfpm.yaml -p $$kind -t dist || exit 1; \
 	done
 
 # The container image tradepost:VERSION, by docker, podman or buildah.
@@ -44,7 +44,7 @@ image: build
 	mkdir -p dist/image/writable/tmp dist/image/writable/var/lib/tradepost
 	install -m 0755 tradepost dist/image/
 	install -m 0644 $(CA_BUNDLE) dist/image/ca-certificates.crt
-	$(BUILDER) build -f packaging/Containerfile -t tradepost:$(VERSION) dist/image
+	$(BUILDER) build -f configs/packaging/Containerfile -t tradepost:$(VERSION) dist/image
 
 # The browser app. npm fetches what it is built with; the files go into the program.
 web: web/dist/index.html
@@ -66,13 +66,13 @@ test: web
 
 # The end-to-end selection that CI runs: one kill test, 20 simulator seeds and three browser flows.
 test-smoke: build
-	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./processtest
-	$(GOTEST) -count 1 -run '^TestSeeds$$' ./sim -seed 1 -seeds 20
+	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
+	$(GOTEST) -count 1 -run '^TestSeeds$$' ./test/sim -seed 1 -seeds 20
 	cd web && $(WITH_BINARY) npm run test:browser -- --tags-filter smoke
 
 test-e2e: e2e-programs test-web
 	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 30m $(E2E_PACKAGES)
-	cd openidtest && $(GOTEST) -count 1 ./...
+	cd test/oidc && $(GOTEST) -count 1 ./...
 
 # Every test. The packages that test-e2e leaves out include the mutants. Each commit gets its own simulator seeds.
 test-all: test-e2e
@@ -104,7 +104,7 @@ screenshots: build
 # What docs/security.md promises, shown: sealed numbers that are on no disk, an erasure, rights by
 # every way and a leak that was put in, and a witness that was changed.
 proof:
-	$(GO) test -count 1 -v -run 'TestSealed_OnNoDisk|TestRights_EveryChannelAgrees|TestVerify_Finds|TestAudit_Proof' ./processtest ./httpapi ./audit ./cmd/tradepost
+	$(GO) test -count 1 -v -run 'TestSealed_OnNoDisk|TestRights_EveryChannelAgrees|TestVerify_Finds|TestAudit_Proof' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
 
 check: format vet lint layers dashboards check-web
 
@@ -122,11 +122,11 @@ lint:
 	$(TOOL) staticcheck -tags $(TAGS) $(PACKAGES)
 
 layers:
-	$(GOTEST) -run 'TestLayers|TestPackageDocs' .
+	$(GOTEST) -run 'TestLayers|TestPackageDocs' ./test/repo
 
 # The generated dashboards against Grafana's schemas.
 dashboards:
-	$(GOTEST) -tags grafana -run TestDashboards_Schema ./monitor
+	$(GOTEST) -tags grafana -run TestDashboards_Schema ./configs/monitoring
 
 # The race detector needs cgo, and so a C compiler.
 race:
@@ -134,7 +134,7 @@ race:
 
 # Every bug that is put in on purpose must be noticed.
 mutants:
-	$(GOTEST) -count 1 -timeout 1h -v -run TestMutants ./mutanttest
+	$(GOTEST) -count 1 -timeout 1h -v -run TestMutants ./test/mutation
 
 # Every fuzz target of every package, FUZZTIME each.
 fuzz:
@@ -146,8 +146,8 @@ fuzz:
 
 # make sim SEED=n SEEDS=k   histories of whole clusters in one goroutine, and 20 (HISTORIES) of whole nodes in virtual time
 sim:
-	$(GOTEST) -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
-	$(GOTEST) -count 1 -timeout 3h -run TestHistories ./clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
+	$(GOTEST) -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./test/sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
+	$(GOTEST) -count 1 -timeout 3h -run TestHistories ./test/clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
 
 bench:
 	cd bench && $(GO) run . $(BENCHFLAGS)

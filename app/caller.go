@@ -3,8 +3,8 @@ package app
 import (
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
 // ClusterActor is the actor of the edits that a node makes on its own behalf, such as alerts.

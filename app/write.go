@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
-	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/store"
 )
 

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/node"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/wansim"
 )
 
 // startTimeout bounds how long a node may take until it can serve.
@@ -28,22 +28,22 @@ const headOffice = "head-office"
 // its own. They are made and joined as nodes that stand alone are.
 type cluster struct {
 	dir     string
-	wan     *wansim.Network // nil: loopback TCP
+	wan     *simnet.Network // nil: loopback TCP
 	members []*member
 }
 
 // A member is a running node.
 type member struct {
-	*node.Node
+	*server.Node
 	role     auth.Role
-	settings node.Settings
+	settings server.Settings
 	cancel   context.CancelFunc
 	done     chan error
 }
 
 // env is the world of a node on a host: the simulated WAN's, or this machine.
-func (c *cluster) env(h *wansim.Host) node.Env {
-	env := node.Env{NoHTTP: true, Logger: slog.New(slog.DiscardHandler)}
+func (c *cluster) env(h *simnet.Host) server.Env {
+	env := server.Env{NoHTTP: true, Logger: slog.New(slog.DiscardHandler)}
 	if h == nil {
 		return env
 	}
@@ -59,10 +59,10 @@ func (c *cluster) env(h *wansim.Host) node.Env {
 }
 
 // settings chooses addresses for a node.
-func (c *cluster) settings(name string) (s node.Settings, err error) {
-	s = node.DefaultSettings()
+func (c *cluster) settings(name string) (s server.Settings, err error) {
+	s = server.DefaultSettings()
 	s.Dir = filepath.Join(c.dir, name)
-	s.Listen = node.Addresses{Sync: name + ":7400", Raft: name + ":7401", HTTP: "127.0.0.1:0"}
+	s.Listen = server.Addresses{Sync: name + ":7400", Raft: name + ":7401", HTTP: "127.0.0.1:0"}
 	if c.wan != nil {
 		return s, nil
 	}
@@ -80,13 +80,13 @@ func (c *cluster) settings(name string) (s node.Settings, err error) {
 }
 
 // join makes a node and starts it. The first one begins the cluster.
-func (c *cluster) join(ctx context.Context, name string, role auth.Role, site string, env node.Env) (*member, error) {
+func (c *cluster) join(ctx context.Context, name string, role auth.Role, site string, env server.Env) (*member, error) {
 	s, err := c.settings(name)
 	if err != nil {
 		return nil, err
 	}
 	if len(c.members) == 0 {
-		_, err = node.Init(ctx, node.InitOptions{Settings: s, Site: site}, env)
+		_, err = server.Init(ctx, server.InitOptions{Settings: s, Site: site}, env)
 	} else {
 		err = c.admit(ctx, s, role, site, env)
 	}
@@ -98,7 +98,7 @@ func (c *cluster) join(ctx context.Context, name string, role auth.Role, site st
 	return m, m.start(env)
 }
 
-func (c *cluster) admit(ctx context.Context, s node.Settings, role auth.Role, site string, env node.Env) error {
+func (c *cluster) admit(ctx context.Context, s server.Settings, role auth.Role, site string, env server.Env) error {
 	leader, err := c.leader(ctx)
 	if err != nil {
 		return err
@@ -111,13 +111,13 @@ func (c *cluster) admit(ctx context.Context, s node.Settings, role auth.Role, si
 	if err != nil {
 		return err
 	}
-	_, err = node.Join(ctx, s, role, text, env)
+	_, err = server.Join(ctx, s, role, text, env)
 	return err
 }
 
 // start runs the node; stop ends it.
-func (m *member) start(env node.Env) (err error) {
-	if m.Node, err = node.Open(m.settings, env); err != nil {
+func (m *member) start(env server.Env) (err error) {
+	if m.Node, err = server.Open(m.settings, env); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -179,7 +179,7 @@ func (c *cluster) leader(ctx context.Context) (leader *master.Master, err error)
 }
 
 // masters begins the cluster with n masters on the hosts, or on this machine.
-func (c *cluster) masters(ctx context.Context, n int, host func(int) *wansim.Host) error {
+func (c *cluster) masters(ctx context.Context, n int, host func(int) *simnet.Host) error {
 	for i := range n {
 		m, err := c.join(ctx, fmt.Sprintf("m%d", i+1), auth.RoleMaster, headOffice, c.env(host(i)))
 		if err != nil {
@@ -192,7 +192,7 @@ func (c *cluster) masters(ctx context.Context, n int, host func(int) *wansim.Hos
 	return nil
 }
 
-func local(int) *wansim.Host { return nil }
+func local(int) *simnet.Host { return nil }
 
 // close stops the nodes, the last first.
 func (c *cluster) close() error {
@@ -261,7 +261,7 @@ func (c *cluster) territories(ctx context.Context) error {
 }
 
 // branch makes a replica at the site and waits until it can serve.
-func (c *cluster) branch(ctx context.Context, site string, h *wansim.Host) (*replica.Replica, error) {
+func (c *cluster) branch(ctx context.Context, site string, h *simnet.Host) (*replica.Replica, error) {
 	m, err := c.join(ctx, site, auth.RoleReplica, site, c.env(h))
 	if err != nil {
 		return nil, err

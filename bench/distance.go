@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/replica"
-	"github.com/tradepost-crm/tradepost/wan"
-	"github.com/tradepost-crm/tradepost/wansim"
 )
 
 const (
@@ -52,7 +52,7 @@ func (b *bench) measureRTT(ctx context.Context, rtt time.Duration) (err error) {
 	if err != nil {
 		return err
 	}
-	c := &cluster{dir: dir, wan: wansim.New(wansim.Config{Matrix: m})}
+	c := &cluster{dir: dir, wan: simnet.New(simnet.Config{Matrix: m})}
 	defer func() { err = errors.Join(err, c.close()) }()
 	from, to, err := c.twoBranches(ctx)
 	if err != nil {
@@ -86,7 +86,7 @@ func (b *bench) measureRTT(ctx context.Context, rtt time.Duration) (err error) {
 // twoBranches begins a cluster with a few records and a branch in each of two
 // far cities.
 func (c *cluster) twoBranches(ctx context.Context) (from, to *replica.Replica, err error) {
-	if err := c.masters(ctx, 3, func(n int) *wansim.Host { name := fmt.Sprintf("m%d", n+1); return c.wan.Host(name, name) }); err != nil {
+	if err := c.masters(ctx, 3, func(n int) *simnet.Host { name := fmt.Sprintf("m%d", n+1); return c.wan.Host(name, name) }); err != nil {
 		return nil, nil, err
 	}
 	leader, err := c.leader(ctx)

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/seal"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -48,7 +48,7 @@ func (b *bench) measureGuards(ctx context.Context) error {
 // seals has a record of its own for each value, whose key is derived.
 func (b *bench) seals(ctx context.Context) error {
 	now := time.Now()
-	ring, err := (*seal.Ring)(nil).Grow(rand.Reader, now)
+	ring, err := (*fieldcrypt.Ring)(nil).Grow(rand.Reader, now)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (b *bench) seals(ctx context.Context) error {
 	n := 0
 	next := func() (crm.Value, error) {
 		n++
-		return ring.Seal(rand.Reader, now, seal.Place{Entity: catalog.Account, Record: recordID(catalog.Account, n), Field: field, Territory: crm.FirstTerritory}, true, account)
+		return ring.Seal(rand.Reader, now, fieldcrypt.Place{Entity: catalog.Account, Record: recordID(catalog.Account, n), Field: field, Territory: crm.FirstTerritory}, true, account)
 	}
 	err = b.contest(ctx, opSeal, 1, within(5*time.Microsecond), side{ours, func(context.Context, int) error {
 		_, err := next()

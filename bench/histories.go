@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/sim"
+	"github.com/tradepost-crm/tradepost/test/sim"
 )
 
 const opHistories = "simulated histories of 3 masters and 5 replicas, with 300 edits and 20 faults each"

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/sample"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
 // An office is a node with the sample company's records that serves browsers. Its directory is

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/placement"
-	"github.com/tradepost-crm/tradepost/placement/orlib"
-	"github.com/tradepost-crm/tradepost/planfile"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/test/orlib"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 const (
@@ -45,11 +45,11 @@ func servesChild(args []string) bool {
 }
 
 func serveChild(settings string) error {
-	s := node.DefaultSettings()
+	s := server.DefaultSettings()
 	if err := json.Unmarshal([]byte(settings), &s); err != nil {
 		return err
 	}
-	n, err := node.Open(s, node.Env{Logger: slog.New(slog.DiscardHandler)})
+	n, err := server.Open(s, server.Env{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ type child struct {
 }
 
 // startChild starts the process and waits for its first answer.
-func startChild(ctx context.Context, s node.Settings, probe string) (_ *child, took time.Duration, err error) {
+func startChild(ctx context.Context, s server.Settings, probe string) (_ *child, took time.Duration, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, 0, err
@@ -82,7 +82,7 @@ func startChild(ctx context.Context, s node.Settings, probe string) (_ *child, t
 	}
 	c := &child{cmd: exec.CommandContext(ctx, self, childCommand, string(settings))}
 	c.cmd.Stderr = os.Stderr
-	if c.token, err = node.ReadAdminToken(s.Dir); err != nil {
+	if c.token, err = server.ReadAdminToken(s.Dir); err != nil {
 		return nil, 0, err
 	}
 	if c.stdin, err = c.cmd.StdinPipe(); err != nil {

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/vault"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 const (
@@ -134,10 +134,10 @@ func (v *vaultRace) filled(ctx context.Context, site string, withVault bool) (*m
 		err = v.admit(ctx, s, auth.RoleReplica, site, env)
 	}
 	if err == nil && withVault {
-		err = poll(ctx, func() error { return node.MakeVault(ctx, s, env) }) // a new cluster makes its keys first
+		err = poll(ctx, func() error { return server.MakeVault(ctx, s, env) }) // a new cluster makes its keys first
 	}
 	if err == nil && withVault {
-		err = node.OpenVault(ctx, s, env)
+		err = server.OpenVault(ctx, s, env)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -174,7 +174,7 @@ func (v *vaultRace) races(ctx context.Context, b *bench) error {
 		}
 	}
 	for _, m := range v.nodes {
-		if err := readAll(filepath.Join(vault.Within(m.settings.Dir), "base.db")); err != nil {
+		if err := readAll(filepath.Join(fscrypt.Within(m.settings.Dir), "base.db")); err != nil {
 			return err
 		}
 	}
@@ -183,7 +183,7 @@ func (v *vaultRace) races(ctx context.Context, b *bench) error {
 	}
 	files := map[*desk]string{}
 	for with, k := range v.desks {
-		files[k] = filepath.Join(vault.Within(v.nodes[with].settings.Dir), "large")
+		files[k] = filepath.Join(fscrypt.Within(v.nodes[with].settings.Dir), "large")
 		if err := os.WriteFile(files[k], make([]byte, 32<<20), 0o600); err != nil {
 			return err
 		}

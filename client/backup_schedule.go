@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/tradepost-crm/tradepost/backupset"
+	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 )
 
 // BackupSchedule asks a master how its backups go. The error is of code not_found if it makes none.

@@ -6,7 +6,7 @@ import (
 	"net/url"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
 // Discover asks the node at BaseURL which nodes serve the role, for a client at the site ("": the

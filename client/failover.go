@@ -15,7 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
 const (

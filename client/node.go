@@ -13,7 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/design"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 // A Watch says which items of the attention list are asked for.
@@ -111,7 +111,7 @@ func (c *Client) Schema(ctx context.Context) (*crm.Schema, error) {
 
 // Design makes entities and fields what d says, at a master. With dryRun it only returns
 // what would change.
-func (c *Client) Design(ctx context.Context, d design.Design, dryRun bool) (api.Designed, error) {
+func (c *Client) Design(ctx context.Context, d schemadiff.Design, dryRun bool) (api.Designed, error) {
 	q := url.Values{}
 	if dryRun {
 		q.Set("dry_run", "true")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/upgrade"
+	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
 )
 
 // Promote gives a master a vote, and returns once it has it. After an error of code timeout it gets it when it is healthy.

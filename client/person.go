@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
 )
 
 // FindPerson returns the contacts and leads with an e-mail address, telephone number, name or id.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
 // Placement returns the plan that was applied last, and how far it has come, in a state that meets the demand.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
 // WanMatrix returns the round trips between all locations.

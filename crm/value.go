@@ -27,7 +27,7 @@ const (
 	Phone   Kind = 11 // as typed; E164 derives the dialable form
 	URL     Kind = 12 // http or https
 	Address Kind = 13 // street, city, state, postal code, country
-	Sealed  Kind = 14 // a text that package seal has encrypted
+	Sealed  Kind = 14 // a text that package fieldcrypt has encrypted
 	File    Kind = 15 // bytes of a file, of any content
 )
 
@@ -95,7 +95,7 @@ func LinkValue(id RecordID) Value {
 	return Value{kind: Link, str: string(id[:])}
 }
 
-// SealedValue returns what package seal has made of a text.
+// SealedValue returns what package fieldcrypt has made of a text.
 func SealedValue(encrypted []byte) Value { return stringValue(Sealed, string(encrypted)) }
 
 // FileValue returns bytes of a file.

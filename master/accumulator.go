@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // Masters compare their states, because neither hashicorp/raft (its issue 695)
@@ -72,7 +72,7 @@ func accumulate(tx *store.Tx, rev crm.Rev) (sum Accumulator, err error) {
 
 // sumUp adds the lineage, the active version and the last backup.
 func sumUp(h io.Writer, tx *store.Tx) error {
-	level, err := session.LevelIn(tx)
+	level, err := syncserver.LevelIn(tx)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func sumUp(h io.Writer, tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
-	backup, err := tx.Meta(session.MetaBackup)
+	backup, err := tx.Meta(syncserver.MetaBackup)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // witnessEvery is the least time between two heads: every branch hears of each.
@@ -45,7 +45,7 @@ func (m *Master) announce(ctx context.Context) error {
 
 // tellable returns the head of this master's witness, or the one that was told while that is
 // not long ago.
-func (m *Master) tellable(own session.NodeFacts) string {
+func (m *Master) tellable(own syncserver.NodeFacts) string {
 	if m.cfg.Witness == nil || m.cfg.Now().Sub(own.Told) < witnessEvery {
 		return own.Witness
 	}

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/crm/trade"
-	"github.com/tradepost-crm/tradepost/meter"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
-	"github.com/tradepost-crm/tradepost/tracing"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // maxWaiting is how many requests wait for the author; more callers block.
@@ -124,7 +124,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		mut := req.Mutation(m.node, lineage)
 		mut.Seq, mut.Schema = crm.Seq(crm.Pending), tx.Schema().Version
 		now := crm.NewHLC(m.millis())
-		if mut.Ops, err = trade.Priced(tx, mut.Ops, now); err != nil {
+		if mut.Ops, err = derive.Priced(tx, mut.Ops, now); err != nil {
 			return err
 		}
 		dec, err = crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Business: rule.Business{}})
@@ -259,7 +259,7 @@ func (a *author) beAdmitted(ctx context.Context) error {
 	case *syncproto.Refused:
 		return &crm.Error{Code: f.Code, Op: "edit", Message: f.Message}
 	}
-	return session.Unexpected(f)
+	return syncserver.Unexpected(f)
 }
 
 // waiting returns a request that waits now, or nil.
@@ -290,7 +290,7 @@ func (a *author) decide(ctx context.Context, b *batch) {
 			}
 			continue
 		}
-		over := !session.Transient(err) || patience.Err() != nil
+		over := !syncserver.Transient(err) || patience.Err() != nil
 		if ctx.Err() != nil || over && !exposed {
 			a.fail(b, err, exposed)
 			return
@@ -307,7 +307,7 @@ func (a *author) decide(ctx context.Context, b *batch) {
 // that no master has seen are given again; after a refusal the leader is asked
 // which it has.
 func (a *author) fail(b *batch, err error, exposed bool) {
-	if exposed || !session.Transient(err) {
+	if exposed || !syncserver.Transient(err) {
 		a.admitted = false
 	}
 	if exposed {
@@ -320,7 +320,7 @@ func (a *author) fail(b *batch, err error, exposed bool) {
 
 // settle answers the callers of what the leader took. It returns what is left of
 // the batch and may be submitted: nil if nothing is.
-func (a *author) settle(ctx context.Context, b *batch, r session.Reply, exposed bool) *batch {
+func (a *author) settle(ctx context.Context, b *batch, r syncserver.Reply, exposed bool) *batch {
 	done, rest := b.split(r.Last, a.chain)
 	a.next, a.chain = a.next+crm.Seq(len(done.intakes)), done.chain
 	a.answer(ctx, done, r)
@@ -328,7 +328,7 @@ func (a *author) settle(ctx context.Context, b *batch, r session.Reply, exposed 
 	case len(rest.intakes) == 0:
 	case r.Fork:
 		a.admitted = false
-		a.fail(rest, &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: session.FrozenAdvice(a.m.node)}, exposed)
+		a.fail(rest, &crm.Error{Code: crm.CodeFrozen, Op: "edit", Message: syncserver.FrozenAdvice(a.m.node)}, exposed)
 	case !r.Taken() || len(done.intakes) == 0:
 		a.admitted = false
 		a.fail(rest, &crm.Error{Code: crm.CodeFenced, Op: "edit", Message: "another process runs with this master's number"}, exposed)
@@ -339,7 +339,7 @@ func (a *author) settle(ctx context.Context, b *batch, r session.Reply, exposed 
 }
 
 // answer tells the callers of a batch that was decided how.
-func (a *author) answer(ctx context.Context, b *batch, r session.Reply) {
+func (a *author) answer(ctx context.Context, b *batch, r syncserver.Reply) {
 	if len(b.intakes) == 0 {
 		return
 	}
@@ -373,7 +373,7 @@ func (m *Master) retry(ctx context.Context, try func() error) error {
 	for {
 		changed := m.ledger.leaderChanged()
 		err := try()
-		if err == nil || !session.Transient(err) || ctx.Err() != nil {
+		if err == nil || !syncserver.Transient(err) || ctx.Err() != nil {
 			return err
 		}
 		select {

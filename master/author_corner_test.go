@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 func gathered(t *testing.T, a *author, first *intake) *batch {
@@ -103,7 +103,7 @@ func TestAuthor_TellsWhatWasDecidedBeforeARefusal(t *testing.T) {
 // the next number follows them.
 func TestBatch_Split(t *testing.T) {
 	raws := [][]byte{{1}, {2}, {3}}
-	b := &batch{intakes: make([]*intake, 3), sub: session.Submission{First: 5, Mutations: raws}}
+	b := &batch{intakes: make([]*intake, 3), sub: syncserver.Submission{First: 5, Mutations: raws}}
 	for last, n := range map[crm.Seq]int{0: 0, 4: 0, 5: 1, 6: 2, 7: 3, 99: 3} {
 		done, rest := b.split(last, crm.ChainHash{9})
 		want := crm.ChainHash{9}

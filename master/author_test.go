@@ -15,10 +15,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 func TestAuthor_NonsenseCostsNoRound(t *testing.T) {
@@ -267,10 +267,10 @@ func TestMetrics_AreWellNamed(t *testing.T) {
 func TestPush_AFullSubmissionFitsAnEntry(t *testing.T) {
 	for _, size := range []int{39, 1000, crm.MaxMutation} {
 		var mutations [][]byte
-		for room := session.Room; room >= size+session.RoomHead; room -= size + session.RoomHead {
+		for room := syncserver.Room; room >= size+syncserver.RoomHead; room -= size + syncserver.RoomHead {
 			mutations = append(mutations, make([]byte, size))
 		}
-		e := PushOf(session.Submission{Node: 1<<32 - 1, Incarnation: 1<<32 - 1, OffsetMillis: -maxMillis, Mutations: mutations}, maxMillis)
+		e := PushOf(syncserver.Submission{Node: 1<<32 - 1, Incarnation: 1<<32 - 1, OffsetMillis: -maxMillis, Mutations: mutations}, maxMillis)
 		if _, err := EncodeEntry(e); err != nil {
 			t.Errorf("%d mutations of %d bytes: %v", len(mutations), size, err)
 		}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // Backup writes a backup file of what is committed here, from one read
@@ -98,7 +98,7 @@ func describeBackup(tx *store.Tx, taken time.Time) (b BackupInfo, err error) {
 	if b.Timeline, err = tx.Timeline(); err != nil {
 		return b, err
 	}
-	if b.Level, err = session.LevelIn(tx); err != nil {
+	if b.Level, err = syncserver.LevelIn(tx); err != nil {
 		return b, err
 	}
 	cluster, err := tx.Meta(metaCluster)
@@ -134,7 +134,7 @@ func (m *Master) Announce(ctx context.Context, b BackupInfo) error {
 			_, _, err := m.ledger.propose(ctx, e)
 			return err
 		case id == "":
-			return session.NoLeader("announce backup")
+			return syncserver.NoLeader("announce backup")
 		}
 		return m.ledger.passOn(ctx, addr, e)
 	})
@@ -169,10 +169,10 @@ func (f *FSM) backup(e BackupEntry) (Verdict, error) {
 	if e.Timeline != timeline || e.Rev > f.rev {
 		return Verdict{Err: &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", e.Rev), Message: "the backup is not of what the masters hold now"}}, nil
 	}
-	last, err := session.BackupIn(f.tx)
+	last, err := syncserver.BackupIn(f.tx)
 	if err != nil || e.Rev < last.Rev || e.Rev == last.Rev && e.TakenMillis <= last.Millis {
 		return Verdict{}, err
 	}
 	f.cfg.Logger.Info("a backup is announced", "rev", e.Rev, "bytes", e.Size, "sha256", hex.EncodeToString(e.Sum[:]))
-	return Verdict{}, session.SetBackup(f.tx, session.Covered{Rev: e.Rev, Millis: e.TakenMillis})
+	return Verdict{}, syncserver.SetBackup(f.tx, syncserver.Covered{Rev: e.Rev, Millis: e.TakenMillis})
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // saveBackup writes a backup of the master to a file and checks it.
@@ -91,7 +91,7 @@ func TestBackup_WrongOnesAreNotAnnounced(t *testing.T) {
 			edit func(*BackupInfo)
 			want crm.Code
 		}{
-			"of another cluster":  {func(b *BackupInfo) { b.Cluster = "c2" }, session.CodeWrongCluster},
+			"of another cluster":  {func(b *BackupInfo) { b.Cluster = "c2" }, syncserver.CodeWrongCluster},
 			"of another timeline": {func(b *BackupInfo) { b.Timeline += 2 }, crm.CodeInvalid},
 			"of the future":       {func(b *BackupInfo) { b.Rev += 100 }, crm.CodeInvalid},
 			"without a checksum":  {func(b *BackupInfo) { b.SHA256 = "" }, crm.CodeInvalid},
@@ -112,7 +112,7 @@ func TestBackup_WrongOnesAreNotAnnounced(t *testing.T) {
 func TestFSM_KeepsTheAnnouncedBackup(t *testing.T) {
 	b := newBench(t)
 	b.must(BackupEntry{Timeline: 7, Rev: 1, TakenMillis: 5})
-	if got, err := session.BackupIn(b.tx); err != nil || got != (session.Covered{Rev: 1, Millis: 5}) {
+	if got, err := syncserver.BackupIn(b.tx); err != nil || got != (syncserver.Covered{Rev: 1, Millis: 5}) {
 		t.Errorf("kept %+v, %v", got, err)
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A BackupInfo is the trailer of a backup file: what the database before it holds.
@@ -69,7 +69,7 @@ func (b BackupInfo) entry() (BackupEntry, error) {
 
 // foreign is the error for a backup of another cluster.
 func (b BackupInfo) foreign(op, cluster string) error {
-	return &crm.Error{Code: session.CodeWrongCluster, Op: op, Item: b.Cluster, Message: fmt.Sprintf("the backup is of cluster %s, this is %s: take the right file", b.Cluster, cluster)}
+	return &crm.Error{Code: syncserver.CodeWrongCluster, Op: op, Item: b.Cluster, Message: fmt.Sprintf("the backup is of cluster %s, this is %s: take the right file", b.Cluster, cluster)}
 }
 
 func damagedBackup(path, format string, args ...any) error {

@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A batch is what one submission carries.
 type batch struct {
 	intakes []*intake
-	sub     session.Submission
+	sub     syncserver.Submission
 	chain   crm.ChainHash // after the last
 	lineage crm.Lineage
 	schema  crm.Rev // version of the schema that the Mutations are made under
@@ -22,7 +22,7 @@ type batch struct {
 }
 
 func (a *author) newBatch() (*batch, error) {
-	b := &batch{sub: session.Submission{Node: a.m.node, Incarnation: a.incarnation, First: a.next}, chain: a.chain}
+	b := &batch{sub: syncserver.Submission{Node: a.m.node, Incarnation: a.incarnation, First: a.next}, chain: a.chain}
 	err := a.m.ledger.db().View(func(tx *store.Tx) (err error) {
 		b.schema = tx.Schema().Version
 		if b.lineage, err = tx.Lineage(); err != nil {
@@ -36,7 +36,7 @@ func (a *author) newBatch() (*batch, error) {
 
 // gather numbers first and what else waits, as much as one entry holds.
 func (a *author) gather(b *batch, first *intake) {
-	room := session.Room
+	room := syncserver.Room
 	for in := first; in != nil; in = a.waiting() {
 		var err error
 		if in.request.Ops, err = a.price(in.request.Ops); err != nil {
@@ -52,7 +52,7 @@ func (a *author) gather(b *batch, first *intake) {
 			in.fail(&crm.Error{Code: crm.CodeInvalid, Op: "edit", Message: "it cannot be sent", Err: err})
 			continue
 		}
-		if room -= len(raw) + session.RoomHead; room < 0 {
+		if room -= len(raw) + syncserver.RoomHead; room < 0 {
 			a.held = in
 			break
 		}
@@ -69,7 +69,7 @@ func (a *author) gather(b *batch, first *intake) {
 // price fills in the prices that new lines leave empty.
 func (a *author) price(ops []crm.Op) ([]crm.Op, error) {
 	err := a.m.ledger.db().View(func(tx *store.Tx) (err error) {
-		ops, err = trade.Priced(tx, ops, crm.NewHLC(a.m.millis()))
+		ops, err = derive.Priced(tx, ops, crm.NewHLC(a.m.millis()))
 		return err
 	})
 	return ops, err
@@ -102,7 +102,7 @@ func (b *batch) split(last crm.Seq, chain crm.ChainHash) (done, rest *batch) {
 
 // outcomes returns what became of each Mutation: the leader knows at once, other
 // masters when they have applied it.
-func (a *author) outcomes(ctx context.Context, b *batch, r session.Reply) ([]crm.Outcome, error) {
+func (a *author) outcomes(ctx context.Context, b *batch, r syncserver.Reply) ([]crm.Outcome, error) {
 	out := make([]crm.Outcome, 0, len(b.intakes))
 	for _, o := range r.Outcomes {
 		if o.Rev != 0 {

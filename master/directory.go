@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/match"
+	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -34,7 +34,7 @@ func (w *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e crm.Env, err err
 		e.LastNumber = func(of *crm.Entity, f *crm.Field) (int64, error) { return lastNumber(tx, of, f) }
 	}
 	e.Lineage, err = tx.Lineage()
-	e.Business, e.Matcher = rule.Business{}, match.Matcher{}
+	e.Business, e.Matcher = rule.Business{}, dedupe.Matcher{}
 	return e, err
 }
 

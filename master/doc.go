@@ -12,7 +12,7 @@
 // state as a function of a log of entries. The ledger (raft.go, raftfsm.go,
 // logstore.go, snapshot.go, transport.go, watchdog.go) makes that log with the
 // other masters. The node around it serves replicas and other masters
-// (upstream.go, package session), joining nodes (join.go), and this process's own
+// (upstream.go, package syncserver), joining nodes (join.go), and this process's own
 // readers and writers (read.go, author.go, changes.go).
 //
 // # Invariants

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -36,7 +36,7 @@ const (
 // removed returns an error of code node_removed if it is decided, as far as this
 // master knows, that the node was removed.
 func (l *ledger) removed(n crm.NodeID) error {
-	var st session.Standing
+	var st syncserver.Standing
 	err := l.data.View(func(tx *store.Tx) (err error) {
 		st, err = l.rosters.Standing(tx, n)
 		return err

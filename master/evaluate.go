@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -47,7 +47,7 @@ func (f *FSM) evaluateEntry(e Entry) (Verdict, error) {
 	case ReportsEntry:
 		return Verdict{}, f.reports(e)
 	case TrimEntry:
-		_, err := session.Trim(f.tx, e.Rev)
+		_, err := syncserver.Trim(f.tx, e.Rev)
 		return Verdict{}, err
 	case FreezeEntry:
 		return f.freeze(e)
@@ -156,7 +156,7 @@ func (f *FSM) repeat(n *store.NodeState, m *mutation, atMillis int64) (Decided, 
 	hash, known := n.LastHash, true
 	if m.Seq < n.LastSeq {
 		var err error
-		if hash, known, err = session.ChainIn(f.tx, m.Node, m.Seq); err != nil {
+		if hash, known, err = syncserver.ChainIn(f.tx, m.Node, m.Seq); err != nil {
 			return Decided{}, err
 		}
 	}
@@ -192,7 +192,7 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, who *memb
 	if observe := f.cfg.Observe.Outcome; observe != nil {
 		observe(dec.Outcome, time.UnixMilli(e.ReceivedMillis))
 	}
-	return Decided{Outcome: dec.Outcome}, session.SetChain(f.tx, m.Node, m.Seq, n.LastHash)
+	return Decided{Outcome: dec.Outcome}, syncserver.SetChain(f.tx, m.Node, m.Seq, n.LastHash)
 }
 
 // effectiveHLC corrects a node's reading by its measured clock offset, clamps
@@ -323,23 +323,23 @@ func (f *FSM) admit(e AdmitEntry) (Verdict, error) {
 	if err != nil {
 		return Verdict{}, err
 	}
-	last, err := session.AdmissionIn(f.tx, e.Node)
+	last, err := syncserver.AdmissionIn(f.tx, e.Node)
 	if err != nil {
 		return Verdict{}, err
 	}
 	again := n.Incarnation > 0 && last == e.Nonce
 	if !again {
-		if err := session.EndIncarnation(f.tx, n); err != nil {
+		if err := syncserver.EndIncarnation(f.tx, n); err != nil {
 			return Verdict{}, err
 		}
 		n.Incarnation++
 		f.cfg.Logger.Info("node admitted", "node", e.Node, "incarnation", n.Incarnation, "reason", e.Reason)
-		if err := session.SetAdmission(f.tx, e.Node, e.Nonce); err != nil {
+		if err := syncserver.SetAdmission(f.tx, e.Node, e.Nonce); err != nil {
 			return Verdict{}, err
 		}
 	}
 	if n.Frozen == "" { // a thaw lets one disk in
-		if err := session.SetFrozenSince(f.tx, e.Node, 0); err != nil {
+		if err := syncserver.SetFrozenSince(f.tx, e.Node, 0); err != nil {
 			return Verdict{}, err
 		}
 	}

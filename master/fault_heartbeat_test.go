@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/wan"
-	"github.com/tradepost-crm/tradepost/wansim"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
 // TestIssue695_AHeartbeatOfANewTermWaitsItsTurn provokes hashicorp/raft issue
@@ -30,7 +30,7 @@ func TestIssue695_AHeartbeatOfANewTermWaitsItsTurn(t *testing.T) {
 }
 
 func provoke695(t *testing.T, ours bool) {
-	net := wansim.New(wansim.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
+	net := simnet.New(simnet.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
 	defer net.Close()
 	var nodes []*bareRaft
 	for i, city := range []string{"Oslo", "Bergen", "Turku"} {
@@ -120,7 +120,7 @@ type bareOptions struct {
 	inFlight int  // calls on their way at a time; from 2 on they are pipelined
 }
 
-func newBareRaft(t *testing.T, host *wansim.Host, n int, o bareOptions) *bareRaft {
+func newBareRaft(t *testing.T, host *simnet.Host, n int, o bareOptions) *bareRaft {
 	t.Helper()
 	b := &bareRaft{id: raft.ServerID(fmt.Sprint(n)), addr: raft.ServerAddress(raftAddress(n)), state: &wordList{}}
 	lis, err := host.Listen("7400")

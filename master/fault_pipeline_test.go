@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/wan"
-	"github.com/tradepost-crm/tradepost/wansim"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
 // TestIssue612_PipelinesWedgeAFollower provokes hashicorp/raft issue 612 itself,
@@ -29,7 +29,7 @@ func TestIssue612_PipelinesWedgeAFollower(t *testing.T) {
 }
 
 func provoke612(t *testing.T, inFlight int) {
-	net := wansim.New(wansim.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
+	net := simnet.New(simnet.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
 	defer net.Close()
 	var nodes []*bareRaft
 	var servers []raft.Server

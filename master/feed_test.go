@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 func TestFeed_EachSiteGetsItsTerritories(t *testing.T) {
@@ -241,14 +241,14 @@ func TestFeed_AHeadThatChangesNothingHereComesLate(t *testing.T) {
 
 // A stubFeed is a feed that is read by the test instead of by a session.
 type stubFeed struct {
-	*session.Feed
+	*syncserver.Feed
 	m *Master
 }
 
 func newStubFeed(r *rig, b *branch, h *syncproto.Hello) stubFeed {
 	m := r.masters[0].Master
 	h.Node = crm.NodeID(b.cert.Identity.Node)
-	return stubFeed{session.NewFeed(m.server.Rosters(), b.cert.Identity.Site, h, &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: b.timeline}), m}
+	return stubFeed{syncserver.NewFeed(m.server.Rosters(), b.cert.Identity.Site, h, &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: b.timeline}), m}
 }
 
 // step reads the next batch as a session would send it.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/autopilot"
+	"github.com/tradepost-crm/tradepost/master/autopilot"
 )
 
 // followers are how the other masters have answered Raft's calls. Raft calls each several times a second and keeps

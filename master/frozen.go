@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A node whose numbers name two Mutations is frozen: two disks claim to be it.
@@ -20,7 +20,7 @@ import (
 func (f *FSM) fork(n *store.NodeState, m *mutation, atMillis int64) (Decided, error) {
 	n.Frozen = fmt.Sprintf("edit %d differs from the one decided under that number: two disks claim to be this node", m.Seq)
 	f.tellFrozen(n.Node, n.Frozen)
-	return Decided{Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq}, Fork: true}, session.SetFrozenSince(f.tx, n.Node, atMillis)
+	return Decided{Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq}, Fork: true}, syncserver.SetFrozenSince(f.tx, n.Node, atMillis)
 }
 
 func (f *FSM) tellFrozen(n crm.NodeID, reason string) {
@@ -55,7 +55,7 @@ func (f *FSM) setFrozen(op string, node crm.NodeID, reason string, atMillis int6
 		return refuse(crm.CodeNotFound, op, node, "no such node"), nil
 	}
 	n.Frozen = reason
-	if err := session.SetFrozenSince(f.tx, node, atMillis); err != nil {
+	if err := syncserver.SetFrozenSince(f.tx, node, atMillis); err != nil {
 		return Verdict{}, err
 	}
 	return Verdict{}, f.tx.SetNode(n)
@@ -118,7 +118,7 @@ func (m *Master) frozen(tx *store.Tx) (out []Frozen, err error) {
 		if st.Frozen == "" || !n.Active {
 			continue
 		}
-		since, err := session.FrozenSince(tx, st.Node)
+		since, err := syncserver.FrozenSince(tx, st.Node)
 		if err != nil {
 			return nil, err
 		}

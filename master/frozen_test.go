@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A disk that was renumbered leaves out numbers: the chain hash tells that nothing
@@ -118,7 +118,7 @@ func TestAdmit_NoTwoDisksGetOneIncarnation(t *testing.T) {
 		var admitting sync.WaitGroup
 		for i := range given {
 			admitting.Go(func() {
-				s, err := m.admit(t.Context(), b.hello().Node, "test", session.Admission{byte(i + 1)})
+				s, err := m.admit(t.Context(), b.hello().Node, "test", syncserver.Admission{byte(i + 1)})
 				if err == nil {
 					given[i] = s.State.Incarnation
 				} else if crm.CodeOf(err) != crm.CodeStale {

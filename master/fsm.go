@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // Names of what the FSM keeps in the store besides records and nodes.
@@ -273,7 +273,7 @@ func (f *FSM) load() error {
 		if f.restored, err = restoredIn(tx); err != nil {
 			return err
 		}
-		level, err := session.LevelIn(tx)
+		level, err := syncserver.LevelIn(tx)
 		if err != nil {
 			return err
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A bench is an fsm on a file, fed by hand with the entries of a log.
@@ -499,7 +499,7 @@ func TestFSM_KeepsReportsTrimsAndLevels(t *testing.T) {
 	for _, e := range []Entry{TrimEntry{3}, TrimEntry{2}, ActivateEntry{4}, ActivateEntry{3}} {
 		b.must(e)
 	}
-	for name, want := range map[string]byte{session.MetaTrimmed: 3, session.MetaLevel: 4} {
+	for name, want := range map[string]byte{syncserver.MetaTrimmed: 3, syncserver.MetaLevel: 4} {
 		if v, err := b.tx.Meta(name); err != nil || len(v) != 8 || v[7] != want {
 			t.Errorf("%s is %x, %v", name, v, err)
 		}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/autopilot"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/master/autopilot"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // An assessment is the last State that this master has worked out as the leader.
@@ -43,7 +43,7 @@ func (m *Master) Health(ctx context.Context) (api.AutopilotState, error) {
 func (m *Master) OwnHealth(ctx context.Context) (api.AutopilotState, error) {
 	term := m.ledger.raft.CurrentTerm()
 	if !m.Leading() {
-		return api.AutopilotState{}, session.NoLeader(opHealth)
+		return api.AutopilotState{}, syncserver.NoLeader(opHealth)
 	}
 	policy, err := m.Policy()
 	if err != nil {

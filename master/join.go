@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // The codes of a join that is refused.
@@ -46,14 +46,14 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 	if err := c.SetWriteDeadline(time.Now().Add(joinLimit + joinFlight)); err != nil {
 		return
 	}
-	f, err := session.ReceiveFirst(c, conn)
+	f, err := syncserver.ReceiveFirst(c, conn)
 	if err != nil {
 		m.log.Debug("a joining node said nothing", "from", c.RemoteAddr(), "error", err)
 		return
 	}
 	ask, ok := f.(*syncproto.Join)
 	if !ok {
-		m.sendRefusal(conn, session.Unexpected(f))
+		m.sendRefusal(conn, syncserver.Unexpected(f))
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinLimit)
@@ -188,7 +188,7 @@ func matches(tok *crm.Record, ask *syncproto.Join) bool {
 // place returns the id of the record that a new node gets. For a site's replica
 // it follows from how many the site has had, so of two that join at once one
 // finds its record made.
-func (m *Master) place(r *session.Roster, role auth.Role, site string) (crm.RecordID, error) {
+func (m *Master) place(r *syncserver.Roster, role auth.Role, site string) (crm.RecordID, error) {
 	if _, ok := r.Sites[site]; !ok {
 		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: "there is no such site any more; make it, or make a token for another"}
 	}
@@ -331,7 +331,7 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 }
 
 // mayJoin refuses a token that could only be refused later.
-func mayJoin(r *session.Roster, site string, role auth.Role) error {
+func mayJoin(r *syncserver.Roster, site string, role auth.Role) error {
 	if _, ok := r.Sites[site]; !ok {
 		return &crm.Error{Code: crm.CodeNotFound, Op: "create token", Item: site, Message: "there is no such site; make it first"}
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // leaseParts is how many leases are signed in the time for which the shortest one holds: a branch
@@ -46,7 +46,7 @@ func (m *Master) tendLease(ctx context.Context) error {
 }
 
 // lastLease returns the newest lease that a master has signed.
-func (m *Master) lastLease(r *session.Roster) auth.Lease {
+func (m *Master) lastLease(r *syncserver.Roster) auth.Lease {
 	last := m.lease
 	for _, n := range r.Nodes {
 		if l, err := auth.ReadLease(n.Lease, m.cfg.CA.Cert); err == nil && l.Number > last.Number {

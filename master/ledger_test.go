@@ -15,15 +15,15 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/wan"
-	"github.com/tradepost-crm/tradepost/wansim"
 )
 
 // A lab is a set of ledgers on a simulated network, in a synctest bubble.
 type lab struct {
 	t       *testing.T
-	net     *wansim.Network
+	net     *simnet.Network
 	edit    func(n int, cfg *ledgerConfig)
 	ledgers map[int]*labLedger
 }
@@ -34,7 +34,7 @@ type labLedger struct {
 	n    int
 	dir  string
 	disk *raft.InmemStore
-	host *wansim.Host
+	host *simnet.Host
 	stop func()
 
 	mu    sync.Mutex // protects fatal
@@ -49,7 +49,7 @@ func newLab(t *testing.T, voters int, edit func(n int, cfg *ledgerConfig)) *lab 
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &lab{t: t, net: wansim.New(wansim.Config{Matrix: matrix}), edit: edit, ledgers: map[int]*labLedger{}}
+	w := &lab{t: t, net: simnet.New(simnet.Config{Matrix: matrix}), edit: edit, ledgers: map[int]*labLedger{}}
 	t.Cleanup(func() { w.net.Close() })
 	var servers []raft.Server
 	for n := 1; n <= voters; n++ {

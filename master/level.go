@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // activate turns on a level. A master that does not know it halts: it would go
@@ -16,7 +16,7 @@ func (f *FSM) activate(e ActivateEntry) error {
 	if err := f.knows(e.Level); err != nil {
 		return err
 	}
-	return f.raise(session.MetaLevel, e.Level)
+	return f.raise(syncserver.MetaLevel, e.Level)
 }
 
 // knows returns an error of code protocol_version for a level above this
@@ -32,7 +32,7 @@ func (f *FSM) knows(level uint64) error {
 // level returns the level that the log has activated.
 func (m *Master) level() (level uint16, err error) {
 	err = m.ledger.db().View(func(tx *store.Tx) (err error) {
-		level, err = session.LevelIn(tx)
+		level, err = syncserver.LevelIn(tx)
 		return err
 	})
 	return level, err

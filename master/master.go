@@ -15,13 +15,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/gossip"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
-	"github.com/tradepost-crm/tradepost/tracing"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // The ports that Config.Listen is asked for.
@@ -127,7 +127,7 @@ type Master struct {
 	stocked   crm.Rev       // version of the schema that lacks nothing of the stock catalogue; for who holds the token
 	unfounded atomic.Bool   // the cluster lacks some of what it begins with
 	links     *links
-	server    *session.Server
+	server    *syncserver.Server
 	rehearsal *rehearsal
 	greets    [greetTurns]chan struct{} // by node: each holds a token while a Hello is judged
 	flight    atomic.Int64              // bytes of Mutations on their way through the log
@@ -178,13 +178,13 @@ func (m *Master) open() (err error) {
 	if m.ledger, err = openLedger(m.ledgerConfig()); err != nil {
 		return err
 	}
-	m.server = session.New(m.sessionConfig())
+	m.server = syncserver.New(m.sessionConfig())
 	m.rehearsal, err = openRehearsal(m.cfg.Dir, m.ledger.db(), m.server.Rosters(), m.log, m.ledger.fatal)
 	return err
 }
 
-func (m *Master) sessionConfig() session.Config {
-	return session.Config{
+func (m *Master) sessionConfig() syncserver.Config {
+	return syncserver.Config{
 		Cluster: m.id.Cluster, DB: m.ledger.db(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.ledger.head, Changed: m.ledger.changed,
 		Leader: func() (crm.NodeID, bool) {
 			id, _, self := m.ledger.leader()
@@ -282,7 +282,7 @@ func (m *Master) Close() error {
 // accept serves connections to the sync port until ctx ends, and then waits for
 // them.
 func (m *Master) accept(ctx context.Context) error {
-	return session.Door{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, Failed: func(from net.Addr, err error) {
+	return syncserver.Door{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, Failed: func(from net.Addr, err error) {
 		m.cfg.Metrics.handshakes.WithLabelValues("failed").Inc()
 		m.log.Debug("a handshake failed", "from", from, "error", err)
 	}}.Accept(ctx, m.lis)
@@ -350,10 +350,10 @@ func (m *Master) newConn(c net.Conn) *syncproto.Conn {
 }
 
 // standing reads where a node stands.
-func (m *Master) standing(n crm.NodeID) (session.Standing, error) { return m.server.Standing(n) }
+func (m *Master) standing(n crm.NodeID) (syncserver.Standing, error) { return m.server.Standing(n) }
 
 // facts returns a node's record as this master knows it.
-func (m *Master) facts(n crm.NodeID) (session.NodeFacts, bool) {
+func (m *Master) facts(n crm.NodeID) (syncserver.NodeFacts, bool) {
 	s, err := m.standing(n)
 	return s.Facts, err == nil && s.Listed
 }
@@ -361,7 +361,7 @@ func (m *Master) facts(n crm.NodeID) (session.NodeFacts, bool) {
 // sendRefusal ends a conversation. Whether the peer hears it is its affair.
 func (m *Master) sendRefusal(conn *syncproto.Conn, why error) {
 	m.log.Info("a peer was refused", "error", why)
-	conn.Send(session.Refusal(why))
+	conn.Send(syncserver.Refusal(why))
 }
 
 // jitter returns a random duration below bound.

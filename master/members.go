@@ -8,12 +8,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/gossip"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -85,7 +85,7 @@ func (m *Master) Members(ctx context.Context) ([]Member, error) {
 	return out, nil
 }
 
-func memberOf(s session.Standing) Member {
+func memberOf(s syncserver.Standing) Member {
 	n, st := s.Facts, s.State
 	out := Member{Node: n.Node, Role: n.Role, Site: n.Site, City: n.City, Active: n.Active, Sync: n.Sync, HTTP: n.HTTP,
 		Incarnation: st.Incarnation, LastSeq: st.LastSeq, Frozen: st.Frozen, Cursor: st.Cursor}
@@ -112,7 +112,7 @@ func (m *Master) addRaft(ctx context.Context, list []Member) error {
 
 func (m *Master) addSessions(list []Member) {
 	head := m.ledger.head()
-	live := map[crm.NodeID]session.Status{}
+	live := map[crm.NodeID]syncserver.Status{}
 	for _, s := range m.server.Sessions() {
 		live[s.Node] = s
 	}
@@ -130,7 +130,7 @@ func (m *Master) addSessions(list []Member) {
 }
 
 // describe fills in what a session knows better than the decided records.
-func describe(to *Member, s session.Status) {
+func describe(to *Member, s syncserver.Status) {
 	if s.RTT != 0 || s.Offset != 0 {
 		to.RTT, to.Offset = s.RTT, s.Offset
 	}
@@ -288,31 +288,31 @@ func (m *Master) RemoveNode(ctx context.Context, actor string, n crm.NodeID) err
 }
 
 // removable returns a node that may be removed.
-func (m *Master) removable(n crm.NodeID) (session.NodeFacts, error) {
+func (m *Master) removable(n crm.NodeID) (syncserver.NodeFacts, error) {
 	s, err := m.standing(n)
 	if err != nil {
-		return session.NodeFacts{}, err
+		return syncserver.NodeFacts{}, err
 	}
 	item := fmt.Sprintf("node %d", n)
 	if !s.Listed || !s.Facts.Active {
-		return session.NodeFacts{}, &crm.Error{Code: crm.CodeNotFound, Op: "remove node", Item: item, Message: "the cluster has no such node"}
+		return syncserver.NodeFacts{}, &crm.Error{Code: crm.CodeNotFound, Op: "remove node", Item: item, Message: "the cluster has no such node"}
 	}
 	if s.Facts.Role != auth.RoleMaster {
 		return s.Facts, nil
 	}
 	servers, _, err := m.ledger.servers()
 	if err != nil {
-		return session.NodeFacts{}, err
+		return syncserver.NodeFacts{}, err
 	}
 	if soleVoter(servers, s.Roster, n) {
-		return session.NodeFacts{}, &crm.Error{Code: crm.CodeForbidden, Op: "remove node", Item: item, Message: "it is the only master that votes; let another one join first and wait until it votes, or promote a relay"}
+		return syncserver.NodeFacts{}, &crm.Error{Code: crm.CodeForbidden, Op: "remove node", Item: item, Message: "it is the only master that votes; let another one join first and wait until it votes, or promote a relay"}
 	}
 	return s.Facts, nil
 }
 
 // soleVoter reports whether a master votes and no other one does that is to stay.
 // The records do not tell: one that has joined may not run yet.
-func soleVoter(servers []raft.Server, r *session.Roster, n crm.NodeID) bool {
+func soleVoter(servers []raft.Server, r *syncserver.Roster, n crm.NodeID) bool {
 	votes := false
 	for _, s := range servers {
 		id := nodeOf(s.ID)
@@ -419,7 +419,7 @@ func (m *Master) expel(ctx context.Context, n crm.NodeID) error {
 
 // seat takes the next step towards making a master a voter at its address, or a
 // follower that never votes, and reports whether there was one.
-func (m *Master) seat(ctx context.Context, n session.NodeFacts, now raft.Server, health api.AutopilotState) (done bool, err error) {
+func (m *Master) seat(ctx context.Context, n syncserver.NodeFacts, now raft.Server, health api.AutopilotState) (done bool, err error) {
 	switch {
 	case now.ID != "" && now.Suffrage != raft.Voter && string(now.Address) != n.Raft:
 		m.log.Info("a master without a vote moved", "node", n.Node, "address", n.Raft)

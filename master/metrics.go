@@ -10,12 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/meter"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // Metrics are a master's collectors. The zero value is not usable; see
@@ -99,7 +99,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 // refusals are the reasons for which a replica is refused that somebody should know
 // of the first time.
-var refusals = []string{string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen), string(session.CodeCopied), string(crm.CodeTimeout),
+var refusals = []string{string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen), string(syncserver.CodeCopied), string(crm.CodeTimeout),
 	string(crm.CodeUnavailable), string(syncproto.CodeFrame), string(syncproto.CodeVersion)}
 
 // observer returns the ledger's hooks.
@@ -121,8 +121,8 @@ func (m *Metrics) observer() observer {
 }
 
 // sessions returns the hooks of who serves replicas.
-func (m *Metrics) sessions() session.Observer {
-	return session.Observer{
+func (m *Metrics) sessions() syncserver.Observer {
+	return syncserver.Observer{
 		Handshake: func(answer syncproto.Kind) { m.handshakes.WithLabelValues(answer.String()).Inc() },
 		Batch:     m.sent,
 		Refused:   func(reason crm.Code) { m.refused.WithLabelValues(string(reason)).Inc() },
@@ -202,8 +202,8 @@ func (m *Master) measureReplicas() error {
 // measureState says what the decided state holds of the cluster itself.
 func (m *Master) measureState() error {
 	return m.ledger.db().View(func(tx *store.Tx) error {
-		b, err1 := session.BackupIn(tx)
-		level, err2 := session.LevelIn(tx)
+		b, err1 := syncserver.BackupIn(tx)
+		level, err2 := syncserver.LevelIn(tx)
 		lineage, err3 := tx.Lineage()
 		m.cfg.Metrics.backup.Set(float64(b.Millis) / 1000)
 		m.cfg.Metrics.level.Set(float64(level))

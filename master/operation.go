@@ -8,7 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // The operations. They travel between masters: never rename.
@@ -67,7 +67,7 @@ func (m *Master) atLeader(ctx context.Context, o operation) (r operated, err err
 	case self:
 		r, err = m.operate(ctx, o)
 	case id == "":
-		err = session.NoLeader(o.Op)
+		err = syncserver.NoLeader(o.Op)
 	default:
 		r, err = m.ledger.stream.sendOperation(ctx, addr, o)
 	}

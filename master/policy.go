@@ -4,8 +4,8 @@ import (
 	"context"
 	"math"
 
-	"github.com/tradepost-crm/tradepost/autopilot"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/master/autopilot"
 	"github.com/tradepost-crm/tradepost/store"
 )
 

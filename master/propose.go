@@ -10,12 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // errUnknown is in the chain of a proposal's error if the proposal may yet be
 // decided. A push is proposed again: a repeat does no harm.
-var errUnknown = session.ErrUnknown
+var errUnknown = syncserver.ErrUnknown
 
 // await starts a call of Raft and waits for it, or for ctx, which leaves the
 // call to end by itself.

@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // preset names the distances between voters; see the table of timings.
@@ -117,7 +117,7 @@ func (o observer) verified() {
 type ledger struct {
 	cfg     ledgerConfig
 	data    *store.DB
-	rosters session.Rosters // of data
+	rosters syncserver.Rosters // of data
 	log     logStore
 	files   logStore // what log is at the bottom
 	fsm     *fsm

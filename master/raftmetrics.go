@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tradepost-crm/tradepost/meter"
+	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
 // raftMetrics are about the log, and about the followers as a leader sees them. Raft's own telemetry

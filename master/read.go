@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -113,7 +113,7 @@ func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
 		return rev, err
 	}
 	if id == "" {
-		return 0, session.NoLeader("ask the leader")
+		return 0, syncserver.NoLeader("ask the leader")
 	}
 	a, err := m.askMaster(ctx, nodeOf(id))
 	if err != nil {

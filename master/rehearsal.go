@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -44,7 +44,7 @@ const (
 // Its methods may be called by any goroutine.
 type rehearsal struct {
 	db      *store.DB
-	rosters *session.Rosters
+	rosters *syncserver.Rosters
 	log     *slog.Logger
 	decide  func(crm.View, *crm.Mutation, crm.Env) (crm.Decision, error) // crm.Decide; tests end the process in it
 	limit   time.Duration                                                // of one decision
@@ -53,11 +53,11 @@ type rehearsal struct {
 	mu        sync.Mutex // protects the rest; held while a Mutation is under way
 	late      bool       // a decision went over the limit: the suspects stay as they are until the process has ended
 	suspects  *suspects
-	roster    *session.Roster // that directory was read at
+	roster    *syncserver.Roster // that directory was read at
 	directory directory
 }
 
-func openRehearsal(dir string, db *store.DB, rosters *session.Rosters, log *slog.Logger, fatal func(error)) (*rehearsal, error) {
+func openRehearsal(dir string, db *store.DB, rosters *syncserver.Rosters, log *slog.Logger, fatal func(error)) (*rehearsal, error) {
 	s, err := openSuspects(dir)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (r *rehearsal) close() error { return r.suspects.close() }
 // the Mutations up to the first poison, which is marked. rest has no Mutations at
 // the end. The error is of code unavailable, or forbidden if a Mutation came
 // marked; nothing was changed.
-func (r *rehearsal) first(s session.Submission, receivedMillis int64) (part, rest session.Submission, err error) {
+func (r *rehearsal) first(s syncserver.Submission, receivedMillis int64) (part, rest syncserver.Submission, err error) {
 	if err := unmarked(s); err != nil {
 		return part, rest, err
 	}
@@ -117,7 +117,7 @@ func (r *rehearsal) first(s session.Submission, receivedMillis int64) (part, res
 var errLate = &crm.Error{Code: crm.CodeUnavailable, Op: "judge edits on trial", Message: "this master ends, because one edit takes too long; nothing was changed"}
 
 // unmarked refuses Mutations that somebody else calls poison.
-func unmarked(s session.Submission) error {
+func unmarked(s syncserver.Submission) error {
 	for i, raw := range s.Mutations {
 		if len(raw) > 0 && raw[0] >= bareMark {
 			return &crm.Error{Code: crm.CodeForbidden, Op: "push", Item: fmt.Sprintf("edit %d of node %d", s.First+crm.Seq(i), s.Node), Message: "only the master that leads calls an edit poison"}
@@ -130,7 +130,7 @@ func unmarked(s session.Submission) error {
 // Mutations before would have written, as far as it is asked for records by id.
 type trial struct {
 	*store.Tx
-	sub            session.Submission
+	sub            syncserver.Submission
 	receivedMillis int64
 	rev            crm.Rev
 	last           store.NodeState

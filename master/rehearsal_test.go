@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A crashSite is a leader whose process ends whenever it judges a poisonous edit:
@@ -27,7 +27,7 @@ type crashSite struct {
 	poison   map[crm.Seq]bool
 	endless  bool // it is judged without end instead
 	lives    int
-	at       session.Submission
+	at       syncserver.Submission
 }
 
 func newCrashSite(t *testing.T, poison ...crm.Seq) *crashSite {
@@ -66,7 +66,7 @@ func (c *crashSite) live() (survived bool) {
 	c.lives++
 	ended := make(chan struct{})
 	end := sync.OnceFunc(func() { close(ended) })
-	r, err := openRehearsal(c.dir, c.data, &session.Rosters{}, slog.New(slog.DiscardHandler), func(err error) {
+	r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(err error) {
 		if !c.endless || crm.CodeOf(err) != crm.CodePoison {
 			c.t.Error(err)
 		}
@@ -143,7 +143,7 @@ func (c *crashSite) rejectsPoison(t *testing.T, poison []crm.Seq) {
 	t.Helper()
 	const n = 40
 	w := first()
-	c.at = session.Submission{Node: 1, Incarnation: 1, First: 1}
+	c.at = syncserver.Submission{Node: 1, Incarnation: 1, First: 1}
 	for i := range n {
 		c.at.Mutations = append(c.at.Mutations, w.mutation(territoryOp(fmt.Sprint("t", i+1))))
 	}
@@ -176,7 +176,7 @@ func TestRehearsal_ALateDecisionIsBlamedToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, w := newCrashSite(t), first()
 		ended := 0
-		r, err := openRehearsal(c.dir, c.data, &session.Rosters{}, slog.New(slog.DiscardHandler), func(error) { ended++ })
+		r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(error) { ended++ })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -184,7 +184,7 @@ func TestRehearsal_ALateDecisionIsBlamedToo(t *testing.T) {
 			time.Sleep(judgeLimit + time.Second)
 			return crm.Decide(v, m, e)
 		}
-		s := session.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b"))}}
+		s := syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b"))}}
 		for range 2 {
 			_, _, err := r.first(s, 1)
 			wantCode(t, err, crm.CodeUnavailable)
@@ -251,7 +251,7 @@ func (c *crashSite) notes(t *testing.T) (out []*crm.Record) {
 func TestRehearsal_OneCrashIsNoProof(t *testing.T) {
 	c := newCrashSite(t, 2)
 	w := first()
-	c.at = session.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b")), w.mutation(territoryOp("c"))}}
+	c.at = syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b")), w.mutation(territoryOp("c"))}}
 	if c.live() {
 		t.Fatal("the process did not end")
 	}
@@ -271,8 +271,8 @@ func TestRehearsal_SequelsSeeWhatWentBefore(t *testing.T) {
 	w := first()
 	op := territoryOp("a")
 	patch := crm.Op{Kind: crm.OpPatch, Entity: op.Entity, Record: op.Record, Cells: []crm.Input{{Field: crm.TerritoryName, Value: crm.TextValue("A")}}}
-	s := session.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(op), w.mutation(patch)}}
-	r, err := openRehearsal(c.dir, c.data, &session.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	s := syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(op), w.mutation(patch)}}
+	r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -295,12 +295,12 @@ func TestRehearsal_SequelsSeeWhatWentBefore(t *testing.T) {
 // logged and judged as ever.
 func TestRehearsal_PanicsAreNoCrash(t *testing.T) {
 	c := newCrashSite(t)
-	r, err := openRehearsal(c.dir, c.data, &session.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.decide = func(crm.View, *crm.Mutation, crm.Env) (crm.Decision, error) { panic("a bug") }
-	s := session.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{first().mutation(territoryOp("a"))}}
+	s := syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{first().mutation(territoryOp("a"))}}
 	part, rest, err := r.first(s, 1)
 	if err != nil || len(part.Mutations) != 1 || len(rest.Mutations) != 0 || part.Mutations[0][0] >= bareMark {
 		t.Errorf("to be logged: %v, later %v, error %v", part, rest, err)
@@ -321,14 +321,14 @@ func TestRehearsal_PanicsAreNoCrash(t *testing.T) {
 // TestRehearsal_TakesNobodysWord: only the leader marks an edit.
 func TestRehearsal_TakesNobodysWord(t *testing.T) {
 	c := newCrashSite(t)
-	r, err := openRehearsal(c.dir, c.data, &session.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
+	r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { c.t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.close()
 	for _, mark := range []byte{poisonMark, bareMark} {
 		raw := append([]byte{mark}, first().mutation(territoryOp("a"))...)
-		_, _, err = r.first(session.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{raw}}, 1)
+		_, _, err = r.first(syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{raw}}, 1)
 		wantCode(t, err, crm.CodeForbidden)
 	}
 }
@@ -413,14 +413,14 @@ func BenchmarkSubmission(b *testing.B) {
 			if err := fsm.Flush(); err != nil {
 				b.Fatal(err)
 			}
-			r, err := openRehearsal(b.TempDir(), fsm.DB(), &session.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { b.Error(err) })
+			r, err := openRehearsal(b.TempDir(), fsm.DB(), &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(err error) { b.Error(err) })
 			if err != nil {
 				b.Fatal(err)
 			}
 			defer r.close()
 			w, index := first(), uint64(1)
 			for b.Loop() {
-				s := session.Submission{Node: 1, Incarnation: 1, First: w.seq + 1}
+				s := syncserver.Submission{Node: 1, Incarnation: 1, First: w.seq + 1}
 				for range 64 {
 					s.Mutations = append(s.Mutations, w.mutation(createOp(crm.EntityJoinToken, map[crm.FieldID]crm.Value{
 						crm.JoinTokenID: crm.TextValue(fmt.Sprint("t", w.seq)), crm.JoinTokenSite: crm.TextValue("hq"), crm.JoinTokenRole: crm.ChoiceValue("replica")})))

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // reported waits until the leader has logged that the node is at the Cursor.
@@ -101,10 +101,10 @@ func TestReports_TheNewestCounts(t *testing.T) {
 }
 
 // link opens a link as a relay does.
-func (r *rig) link(cert *auth.Node, m *rigMaster) *session.Link {
+func (r *rig) link(cert *auth.Node, m *rigMaster) *syncserver.Link {
 	r.t.Helper()
 	host := r.net.Host("Warsaw", "relay")
-	k := &session.Link{Name: "m", Logger: m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
+	k := &syncserver.Link{Name: "m", Logger: m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
 		raw, err := host.Dial(ctx, m.cfg.SyncAddress)
 		if err != nil {
 			return nil, err
@@ -147,7 +147,7 @@ func TestRelay_SpeaksForThoseItMayServe(t *testing.T) {
 		r.awaitRev(m, rev)
 		ask("a relay with the territory", true)
 
-		sub := session.Submission{Node: other, Incarnation: madrid.incarnation, First: 1, Mutations: [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}}
+		sub := syncserver.Submission{Node: other, Incarnation: madrid.incarnation, First: 1, Mutations: [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}}
 		if reply, err := k.Submit(t.Context(), sub); err != nil || reply.Last != 1 {
 			t.Errorf("an edit of madrid: %+v, %v", reply, err)
 		}
@@ -167,7 +167,7 @@ func TestRelay_SpeaksForThoseItMayServe(t *testing.T) {
 		r.awaitRev(m, rev)
 		sub.First, sub.Mutations = 2, [][]byte{madrid.mutation(createAccount(newID(), "Forged", "south"))}
 		_, err := k.Submit(t.Context(), sub)
-		wantCode(t, err, session.CodeNotServed)
+		wantCode(t, err, syncserver.CodeNotServed)
 		report(rev)
 		time.Sleep(3 * reportEvery)
 		r.read(r.leader(), func(tx *store.Tx) error {
@@ -188,7 +188,7 @@ func TestRelay_RemovedItsBranchesAreNot(t *testing.T) {
 		m, other := r.leader(), r.follower()
 		r.announce(crm.NodeID(relay.cert.Identity.Node), "warsaw:7400")
 		r.setGrants(m, "warsaw", "north", "south")
-		links := map[string]*session.Link{}
+		links := map[string]*syncserver.Link{}
 		for what, cert := range map[string]*auth.Node{"relay": relay.cert, "master": other.cert} {
 			open := r.link(cert, m)
 			f, err := open.Greet(t.Context(), madrid.hello())
@@ -204,13 +204,13 @@ func TestRelay_RemovedItsBranchesAreNot(t *testing.T) {
 		}
 		r.kill(other)
 		r.expel(other)
-		edit := session.Submission{Node: crm.NodeID(madrid.cert.Identity.Node), Incarnation: madrid.incarnation, First: 1, Mutations: [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}}
+		edit := syncserver.Submission{Node: crm.NodeID(madrid.cert.Identity.Node), Incarnation: madrid.incarnation, First: 1, Mutations: [][]byte{madrid.mutation(createAccount(newID(), "Sierra", "south"))}}
 		for what, k := range links {
 			f, err := k.Greet(t.Context(), madrid.hello())
 			if _, ok := f.(*syncproto.Busy); !ok && err == nil {
 				t.Errorf("%s: the branch is greeted with %+v", what, f)
 			}
-			if _, err := k.Submit(t.Context(), edit); err == nil || !session.Transient(err) {
+			if _, err := k.Submit(t.Context(), edit); err == nil || !syncserver.Transient(err) {
 				t.Errorf("%s: the branch's edit became: %v", what, err)
 			}
 		}

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (
@@ -92,7 +92,7 @@ func (m *Master) report(ctx context.Context, list []NodeReport) error {
 	case len(list) == 0:
 		return nil
 	case !self && leader == "":
-		return session.NoLeader("report")
+		return syncserver.NoLeader("report")
 	case !self:
 		return m.links.to(nodeOf(leader)).Report(ctx, reportsOf(list))
 	}
@@ -169,7 +169,7 @@ func (m *Master) trim(ctx context.Context) error {
 	}
 	var low, trimmed crm.Rev
 	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
-		if trimmed, err = session.TrimmedIn(tx); err != nil {
+		if trimmed, err = syncserver.TrimmedIn(tx); err != nil {
 			return err
 		}
 		ros, err := m.server.Rosters().At(tx)
@@ -198,7 +198,7 @@ func (m *Master) trim(ctx context.Context) error {
 // admitted has applied, or may still refer to. One that bootstraps holds it at
 // 0, because records it has staged may be deleted meanwhile; one that was silent
 // for long before now is not waited for.
-func Watermark(tx *store.Tx, ros *session.Roster, now time.Time) (crm.Rev, error) {
+func Watermark(tx *store.Tx, ros *syncserver.Roster, now time.Time) (crm.Rev, error) {
 	low, err := tx.Rev()
 	if err != nil {
 		return 0, err
@@ -217,7 +217,7 @@ func Watermark(tx *store.Tx, ros *session.Roster, now time.Time) (crm.Rev, error
 
 // awaited yields the active replicas that were ever admitted and were not silent for long
 // before now, in no order.
-func awaited(tx *store.Tx, ros *session.Roster, now time.Time) iter.Seq2[store.NodeState, error] {
+func awaited(tx *store.Tx, ros *syncserver.Roster, now time.Time) iter.Seq2[store.NodeState, error] {
 	longAgo := now.Add(-silentAfter).UnixMilli()
 	return func(yield func(store.NodeState, error) bool) {
 		for _, n := range ros.Nodes {

@@ -13,11 +13,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A Restoration makes a master's files from a database.
@@ -164,11 +164,11 @@ func drawTimeline(from io.Reader) (uint64, error) {
 // setLevel activates what this program knows: there is no other master, and
 // branches may have written in any version that the masters spoke.
 func (o Restoration) setLevel(tx *store.Tx) error {
-	level, err := session.LevelIn(tx)
+	level, err := syncserver.LevelIn(tx)
 	if err != nil {
 		return err
 	}
-	return tx.SetMeta(session.MetaLevel, binary.BigEndian.AppendUint64(nil, uint64(max(level, syncproto.MaxVersion))))
+	return tx.SetMeta(syncserver.MetaLevel, binary.BigEndian.AppendUint64(nil, uint64(max(level, syncproto.MaxVersion))))
 }
 
 // setServers makes the node Raft's only voter, from the entry on that the
@@ -187,7 +187,7 @@ func (o Restoration) setBackup(tx *store.Tx, rev crm.Rev) error {
 	if o.Taken.IsZero() {
 		return nil
 	}
-	return session.SetBackup(tx, session.Covered{Rev: rev, Millis: o.Taken.UnixMilli()})
+	return syncserver.SetBackup(tx, syncserver.Covered{Rev: rev, Millis: o.Taken.UnixMilli()})
 }
 
 // metaLeap is the name of the blob that says how many numbers all restores together

@@ -16,12 +16,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
-	"github.com/tradepost-crm/tradepost/wan"
-	"github.com/tradepost-crm/tradepost/wansim"
 )
 
 // The entities of the tests: accounts in territories, and notes under them.
@@ -54,7 +54,7 @@ func testCatalogue() []crm.Request {
 // A rig is a cluster of masters and scripted replicas in a synctest bubble.
 type rig struct {
 	t       *testing.T
-	net     *wansim.Network
+	net     *simnet.Network
 	ca      *auth.CA
 	masters []*rigMaster
 	edit    func(n int, c *Config)
@@ -64,7 +64,7 @@ type rig struct {
 // A rigMaster is one master with what survives its process.
 type rigMaster struct {
 	*Master
-	host *wansim.Host
+	host *simnet.Host
 	dir  string
 	cert *auth.Node
 	dead bool
@@ -88,7 +88,7 @@ func newRig(t *testing.T, masters int, edit func(n int, c *Config)) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, net: wansim.New(wansim.Config{Matrix: matrix}), edit: edit}
+	r := &rig{t: t, net: simnet.New(simnet.Config{Matrix: matrix}), edit: edit}
 	t.Cleanup(func() { r.net.Close() })
 	if r.ca, err = auth.NewCA("c1", time.Now(), rand.Reader); err != nil {
 		t.Fatal(err)
@@ -370,7 +370,7 @@ func (r *rig) join(js auth.JoinString, role auth.Role, edit func(*syncproto.Join
 // memory.
 type branch struct {
 	r    *rig
-	host *wansim.Host
+	host *simnet.Host
 	cert *auth.Node
 
 	incarnation crm.Incarnation

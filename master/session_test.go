@@ -3,10 +3,10 @@ package master
 import (
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 func TestSession_WelcomesAReplica(t *testing.T) {
@@ -37,8 +37,8 @@ func TestSession_TurnsAway(t *testing.T) {
 			edit func(*syncproto.Hello)
 			code crm.Code
 		}{
-			{"another cluster", warsaw.cert, func(h *syncproto.Hello) { h.Cluster = "c2" }, session.CodeWrongCluster},
-			{"another node", warsaw.cert, func(h *syncproto.Hello) { h.Node = crm.NodeID(madrid.cert.Identity.Node) }, session.CodeWrongNode},
+			{"another cluster", warsaw.cert, func(h *syncproto.Hello) { h.Cluster = "c2" }, syncserver.CodeWrongCluster},
+			{"another node", warsaw.cert, func(h *syncproto.Hello) { h.Node = crm.NodeID(madrid.cert.Identity.Node) }, syncserver.CodeWrongNode},
 			{"a newer protocol", warsaw.cert, func(h *syncproto.Hello) { h.ProtoMin, h.ProtoMax = 90, 91 }, syncproto.CodeVersion},
 			{"no record", stranger, func(h *syncproto.Hello) { h.Node = 99 }, crm.CodeForbidden},
 			{"another site", moved, func(*syncproto.Hello) {}, crm.CodeForbidden},
@@ -60,7 +60,7 @@ func TestSession_TurnsAway(t *testing.T) {
 			}
 		}
 		for _, why := range []string{"one", "two"} {
-			if _, err := m.admit(t.Context(), warsaw.hello().Node, why, session.Admission{}); err != nil {
+			if _, err := m.admit(t.Context(), warsaw.hello().Node, why, syncserver.Admission{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -211,7 +211,7 @@ func TestSession_FencedWhilePushing(t *testing.T) {
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(m)
 		b.until(b.welcome.Head)
-		if _, err := m.admit(t.Context(), crm.NodeID(b.cert.Identity.Node), "test", session.Admission{}); err != nil {
+		if _, err := m.admit(t.Context(), crm.NodeID(b.cert.Identity.Node), "test", syncserver.Admission{}); err != nil {
 			t.Fatal(err)
 		}
 		b.push(1, b.mutation(createAccount(newID(), "late", "north")))

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A Status says how a master is. Zero values mean unknown or never.
@@ -62,10 +62,10 @@ func (m *Master) Status() Status {
 		if s.Frozen, err = m.frozen(tx); err != nil {
 			return err
 		}
-		if s.Level, err = session.LevelIn(tx); err != nil {
+		if s.Level, err = syncserver.LevelIn(tx); err != nil {
 			return err
 		}
-		b, err := session.BackupIn(tx)
+		b, err := syncserver.BackupIn(tx)
 		if b.Rev != 0 {
 			s.Backup, s.BackupAt = b.Rev, time.UnixMilli(b.Millis).UTC()
 		}
@@ -84,7 +84,7 @@ func (m *Master) Ready() error {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: "this master has no data yet; it waits for the others, or for `tradepost init`; after a loss of all masters stop it and bring back a backup with `tradepost backup restore`"}
 	}
 	if id, _, _ := m.ledger.leader(); id == "" {
-		return session.NoLeader("serve")
+		return syncserver.NoLeader("serve")
 	}
 	if m.unfounded.Load() {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: "the cluster is being made; it takes some seconds"}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // suffrageWait bounds how long Promote and Demote wait for Raft; it ends before a client's usual patience does.
@@ -64,7 +64,7 @@ func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID
 }
 
 // activeMaster returns the record of a master by all that is decided.
-func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (session.NodeFacts, error) {
+func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syncserver.NodeFacts, error) {
 	rev, err := m.leaderRev(ctx)
 	if err == nil {
 		err = m.ledger.waitRev(ctx, rev)
@@ -81,7 +81,7 @@ func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (ses
 }
 
 // setChoice has a field of a node's record decided.
-func (m *Master) setChoice(ctx context.Context, verb, actor string, n session.NodeFacts, f crm.FieldID, value string) error {
+func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeFacts, f crm.FieldID, value string) error {
 	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Seen: n.Token,
 		Cells: []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}}}})
 	return err
@@ -118,7 +118,7 @@ func (m *Master) unseat(ctx context.Context, n crm.NodeID) error {
 }
 
 // reap marks a dead voter as removed, once another has taken its place.
-func (m *Master) reap(ctx context.Context, health api.AutopilotState, r *session.Roster) error {
+func (m *Master) reap(ctx context.Context, health api.AutopilotState, r *syncserver.Roster) error {
 	n := health.Replaced()
 	if !r.Nodes[n].Active {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/tracing"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
 // traceDecisions returns the hook that reports the way of an edit through Raft to its outcome at

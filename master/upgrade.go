@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/upgrade"
+	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 // HoldFile is the name of the file in a master's directory that keeps upgrades from being finalized unasked. It is

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A lead answers what only the master that leads can, from its own ledger. It is
@@ -45,7 +45,7 @@ func (l lead) Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, e
 		// Masters that were restored may have forgotten admissions. The disk gets back
 		// at least the rank it had, or an older copy that they fenced would pass it.
 		for n := 1; n < mostForgotten && s.State.Incarnation+1 < h.Incarnation; n++ {
-			if s, err = l.m.admit(ctx, h.Node, j.Admit, session.Admission{}); err != nil {
+			if s, err = l.m.admit(ctx, h.Node, j.Admit, syncserver.Admission{}); err != nil {
 				return nil, err
 			}
 		}
@@ -76,21 +76,21 @@ const maxFlight = 32 << 20
 // Submit logs the Mutations, in as many entries as there is poison among them. A
 // master that does not lead, or has too many on their way, says so. If some are
 // decided before one that is refused, the Reply is of those.
-func (l lead) Submit(ctx context.Context, s session.Submission) (session.Reply, error) {
+func (l lead) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
 	size := int64(0)
 	for _, raw := range s.Mutations {
 		size += int64(len(raw))
 	}
 	defer l.m.flight.Add(-size)
 	if l.m.flight.Add(size) > maxFlight {
-		return session.Reply{}, &crm.Error{Code: crm.CodeUnavailable, Op: "push", Message: "the leader is overloaded; nothing was changed"}
+		return syncserver.Reply{}, &crm.Error{Code: crm.CodeUnavailable, Op: "push", Message: "the leader is overloaded; nothing was changed"}
 	}
 	r, err := l.submitFirst(ctx, &s)
 	for err == nil && r.Taken() && len(s.Mutations) > 0 && r.Last+1 == s.First {
 		next, failure := l.submitFirst(ctx, &s)
 		switch {
 		case errors.Is(failure, errUnknown):
-			return session.Reply{}, failure
+			return syncserver.Reply{}, failure
 		case failure != nil:
 			return r, nil
 		}
@@ -101,15 +101,15 @@ func (l lead) Submit(ctx context.Context, s session.Submission) (session.Reply, 
 }
 
 // submitFirst logs what goes into one entry, and leaves the rest in s.
-func (l lead) submitFirst(ctx context.Context, s *session.Submission) (session.Reply, error) {
+func (l lead) submitFirst(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
 	now := l.m.millis()
 	part, rest, err := l.m.rehearsal.first(*s, now)
 	if err != nil {
-		return session.Reply{}, err
+		return syncserver.Reply{}, err
 	}
 	results, index, err := l.m.ledger.propose(ctx, PushOf(part, now))
 	if err != nil && len(results) == 0 {
-		return session.Reply{}, err
+		return syncserver.Reply{}, err
 	}
 	*s = rest
 	return ReplyOf(part, index, results), nil
@@ -128,14 +128,14 @@ func (l lead) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, 
 
 // PushOf is the entry of a Submission that the leader received at a time in Unix
 // milliseconds.
-func PushOf(s session.Submission, receivedMillis int64) PushEntry {
+func PushOf(s syncserver.Submission, receivedMillis int64) PushEntry {
 	return PushEntry{Node: s.Node, Incarnation: s.Incarnation, ReceivedMillis: receivedMillis, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
 }
 
 // ReplyOf is what the leader replies to a Submission whose entry at the index
 // came to the results.
-func ReplyOf(s session.Submission, index uint64, results []Decided) session.Reply {
-	r := session.Reply{Last: s.First - 1, Index: index}
+func ReplyOf(s syncserver.Submission, index uint64, results []Decided) syncserver.Reply {
+	r := syncserver.Reply{Last: s.First - 1, Index: index}
 	for _, d := range results {
 		if d.Gap != 0 || d.Fork || d.Fenced != 0 {
 			r.Gap, r.Fork, r.Fenced = d.Gap, d.Fork, d.Fenced
@@ -159,10 +159,10 @@ func (u upstream) Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Fram
 }
 
 // Submit has the leader decide, here or on another master.
-func (u upstream) Submit(ctx context.Context, s session.Submission) (session.Reply, error) {
+func (u upstream) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
 	to, err := u.leader("submit edits")
 	if err != nil {
-		return session.Reply{}, err
+		return syncserver.Reply{}, err
 	}
 	r, err := to.Submit(ctx, s)
 	if r.Fenced != 0 {
@@ -178,13 +178,13 @@ func (u upstream) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answ
 }
 
 // leader returns who decides now. The error has code no_leader.
-func (u upstream) leader(op string) (session.Upstream, error) {
+func (u upstream) leader(op string) (syncserver.Upstream, error) {
 	id, _, self := u.m.ledger.leader()
 	switch {
 	case self:
 		return lead(u), nil
 	case id == "":
-		return nil, session.NoLeader(op)
+		return nil, syncserver.NoLeader(op)
 	}
 	return u.m.links.to(nodeOf(id)), nil
 }
@@ -201,9 +201,9 @@ func (m *Master) incarnation(n crm.NodeID) crm.Incarnation {
 // admit gives a node's disk the next incarnation and returns where the node stands then.
 // An admission of unknown outcome is not proposed again: it could come after that of
 // another disk, and fence that one. The disk says Hello again, and is known by it.
-func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, as session.Admission) (s session.Standing, err error) {
+func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, as syncserver.Admission) (s syncserver.Standing, err error) {
 	e := AdmitEntry{Node: n, Nonce: as, Reason: reason}
-	if as == (session.Admission{}) {
+	if as == (syncserver.Admission{}) {
 		m.random(e.Nonce[:])
 	}
 	results, _, err := m.ledger.propose(ctx, e)
@@ -226,19 +226,19 @@ type links struct {
 	m *Master
 
 	mu     sync.Mutex // protects the rest
-	byNode map[crm.NodeID]*session.Link
+	byNode map[crm.NodeID]*syncserver.Link
 	closed bool
 }
 
-func newLinks(m *Master) *links { return &links{m: m, byNode: map[crm.NodeID]*session.Link{}} }
+func newLinks(m *Master) *links { return &links{m: m, byNode: map[crm.NodeID]*syncserver.Link{}} }
 
 // to returns the link to another master.
-func (ls *links) to(n crm.NodeID) *session.Link {
+func (ls *links) to(n crm.NodeID) *syncserver.Link {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	k := ls.byNode[n]
 	if k == nil {
-		k = &session.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }}
+		k = &syncserver.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }}
 		ls.byNode[n] = k
 		if ls.closed {
 			k.Close()

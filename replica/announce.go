@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
-	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // A change is the step from one prefix of the master's order to another: the

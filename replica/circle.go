@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // errUntold says that the base does not hold what a relay must know of the nodes

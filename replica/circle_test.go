@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // What is staged about a record's state and about its leaving territories is kept

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
-	"github.com/tradepost-crm/tradepost/meter"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
-	"github.com/tradepost-crm/tradepost/tracing"
 )
 
 // maxGroup bounds the requests of one journal transaction.
@@ -225,7 +225,7 @@ func (w *writer) judge(req crm.Request) (j judged, refusal, failure error) {
 	m := req.Mutation(w.id.Node, w.lineage)
 	m.Incarnation, m.Seq, m.Prev = w.id.Incarnation, w.id.NextSeq, w.id.Chain
 	m.HLC, m.Schema = w.r.clock.Tick(), w.view.Schema().Version
-	if m.Ops, failure = trade.Priced(w.view, m.Ops, m.HLC); failure != nil {
+	if m.Ops, failure = derive.Priced(w.view, m.Ops, m.HLC); failure != nil {
 		refusal, failure = failed(failure)
 		return j, refusal, failure
 	}

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // keepConnected runs one session after another until ctx ends.

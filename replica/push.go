@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/meter"
-	serving "github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
-	"github.com/tradepost-crm/tradepost/tracing"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // maxFlights bounds the pushes that a master has not answered yet.

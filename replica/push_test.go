@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // TestPush_FillsOneEntry: what one push carries goes into one entry of the

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A Relay says how a replica serves other nodes from its base. All fields but
@@ -31,7 +31,7 @@ type Relay struct {
 	// Fleet answers a node that tells how it is, or probes the line; nil: this node does not hear of that.
 	Fleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
-	PartSize int // as in session.Config
+	PartSize int // as in syncserver.Config
 }
 
 func (c *Relay) validate() error {

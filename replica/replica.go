@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	serving "github.com/tradepost-crm/tradepost/session"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A Replica is the node of a branch. Its methods may be called by any goroutine.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/tracing"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
 // noteTraced remembers the sampled edits that a record brings. The feed has only its newest state,

@@ -1,8 +1,8 @@
 package store
 
 import (
-	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
 // A Fate is what a change of a record means for whom a Reader is for.

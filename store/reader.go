@@ -7,8 +7,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
 // A Reader shows the decided records of the base with the overlay of pending

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
 // As returns a Reader that shows what the actor sees, and of that, unless it is to be read

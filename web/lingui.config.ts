@@ -4,7 +4,7 @@ import { formatter } from "@lingui/format-po";
 
 // The pages for signing in are the node's own, and plain: {{.Say "…"}} in their templates, t("…") in their script.
 const signIn: typeof extractor = {
-  match: (file) => file.includes("httpapi/page/"),
+  match: (file) => file.includes("server/httpapi/page/"),
   extract(file, code, found) {
     for (const [, id = ""] of code.matchAll(/(?:\.Say |\bt\()"([^"]+)"/g)) found({ id, origin: [file, 0] });
   },
@@ -16,7 +16,7 @@ export default defineConfig({
   catalogs: [
     { path: "src/locales/{locale}", include: ["src"], exclude: ["src/portal/**"] },
     { path: "src/portal/locales/{locale}", include: ["src/portal"] }, // customers are sent no others
-    { path: "src/signin/locales/{locale}", include: ["../httpapi/page"] },
+    { path: "src/signin/locales/{locale}", include: ["../server/httpapi/page"] },
   ],
   extractors: [signIn, extractor],
   format: formatter({ lineNumbers: false }),

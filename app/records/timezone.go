@@ -6,7 +6,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/clock"
+	"github.com/tradepost-crm/tradepost/crm/businesshours"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -37,7 +37,7 @@ func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error
 			if err != nil {
 				return err
 			}
-			offsets := clock.ZoneOf(zone, now.AddDate(-yearsBefore, 0, 0), now.AddDate(yearsAfter, 0, 0))
+			offsets := businesshours.ZoneOf(zone, now.AddDate(-yearsBefore, 0, 0), now.AddDate(yearsAfter, 0, 0))
 			cells := slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool { return c.Field == changes.ID })
 			req.Ops[i].Cells = append(cells, crm.Input{Field: changes.ID, Value: crm.TextValue(offsets.String())})
 		}

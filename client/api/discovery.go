@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
 // A Directory is the answer of the discovery service.

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/discovery"
+import "github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 
 // A ServiceText is what a node does for clients, as the masters have decided it.
 type ServiceText struct {

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/tradepost-crm/tradepost/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
 )
 
 // A Somebody is a contact or a lead that may be who is looked for.

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/planfile"
+import "github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 
 // A Placement is the plan that was applied last, and how far it has come.
 type Placement struct {

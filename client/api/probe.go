@@ -1,6 +1,6 @@
 package api
 
-import "github.com/tradepost-crm/tradepost/wan"
+import "github.com/tradepost-crm/tradepost/crm/fleet/wan"
 
 // HeaderSite says at which site or in which city a client is.
 const HeaderSite = "Tradepost-Site"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/planfile"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
 // RolloutOptions say how a plan is applied.

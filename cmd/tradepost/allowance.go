@@ -10,8 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/crm/trade"
 )
 
 func (c *cli) allowanceCommand() *cobra.Command {
@@ -83,7 +83,7 @@ minus takes some back. What the site has promised cannot be taken back.`,
 			if err != nil {
 				return client.Edited{}, err
 			}
-			g := grant{entity: "allowance", id: trade.AllowanceID(args[0], product), of: api.Fields{"site": args[0], "product": product.String()}}
+			g := grant{entity: "allowance", id: derive.AllowanceID(args[0], product), of: api.Fields{"site": args[0], "product": product.String()}}
 			if more != "" {
 				return g.give(ctx, cl, more, true, w)
 			}
@@ -116,7 +116,7 @@ together may who have no limit of their own there.`,
 				}
 				g.of["account"] = id.String()
 			}
-			g.id = trade.CreditLimitID(args[0], id)
+			g.id = derive.CreditLimitID(args[0], id)
 			return g.give(ctx, cl, args[1], false, w)
 		})
 	}
@@ -140,7 +140,7 @@ func (c *cli) allowanceTransfer() *cobra.Command {
 				return client.Edited{}, err
 			}
 			m := api.MutationText{Intent: "allowance.transfer", Ops: []crm.OpText{
-				added("allowance", trade.AllowanceID(args[0], product), "-"+args[3]), added("allowance", trade.AllowanceID(args[1], product), args[3])}}
+				added("allowance", derive.AllowanceID(args[0], product), "-"+args[3]), added("allowance", derive.AllowanceID(args[1], product), args[3])}}
 			if _, _, err := cl.Get(ctx, "allowance", m.Ops[0].Record, client.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
 				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site was given none of " + args[2] + " that it could pass on; see tradepost allowance list"}
 			}

@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/sumdb/note"
 
-	"github.com/tradepost-crm/tradepost/audit"
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) auditCommand() *cobra.Command {
@@ -244,7 +244,7 @@ the cluster's ca.crt.`,
 		}
 		known := audit.Known{First: first}
 		if told {
-			id, err := node.ReadIdentity(dir())
+			id, err := server.ReadIdentity(dir())
 			if err != nil {
 				return err
 			}
@@ -314,7 +314,7 @@ func (c *cli) toldHeads(ctx context.Context, id crm.NodeID) ([]audit.Head, error
 }
 
 func checkLog(dir string, ca *x509.Certificate, known audit.Known) (verified, error) {
-	v, signer, err := node.VerifyAudit(dir, ca, known)
+	v, signer, err := server.VerifyAudit(dir, ca, known)
 	if err == nil && v.Finding != nil {
 		err = v.Finding.Err()
 	}
@@ -373,7 +373,7 @@ about a megabyte.`,
 			return err
 		}
 		if told {
-			id, err := node.ReadIdentity(dir())
+			id, err := server.ReadIdentity(dir())
 			if err != nil {
 				return err
 			}

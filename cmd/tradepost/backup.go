@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/backup"
-	"github.com/tradepost-crm/tradepost/backupset"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) backupCommand() *cobra.Command {
@@ -144,7 +144,7 @@ const (
 var everyNetwork = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
 func (c *cli) backupInventory(ctx context.Context, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
-	s := node.DefaultSettings()
+	s := server.DefaultSettings()
 	if path, _ := c.lookup("TRADEPOST_CONFIG"); cmp.Or(bf.config, path) != "" {
 		if err := s.LoadFile(cmp.Or(bf.config, path)); err != nil {
 			return nil, inv, err
@@ -177,7 +177,7 @@ func (c *cli) findBackup(ctx context.Context, bf *backupFlags, args []string) (*
 }
 
 // withUnpacked calls use while the backup lies decrypted in bf.scratch.
-func (c *cli) withUnpacked(ctx context.Context, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*node.Unpacked) error) error {
+func (c *cli) withUnpacked(ctx context.Context, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*server.Unpacked) error) error {
 	if bf.identity == "" {
 		return usage("--identity", "name the file with the private key of %s", strings.Join(m.Recipients, " or "))
 	}
@@ -186,7 +186,7 @@ func (c *cli) withUnpacked(ctx context.Context, bf *backupFlags, t *backup.Targe
 		return err
 	}
 	c.note("Fetching and checking %s (%s).", m.Name, size(m.Size))
-	u, err := node.Unpack(ctx, t, m, identities, bf.scratch, node.Env{Now: c.now})
+	u, err := server.Unpack(ctx, t, m, identities, bf.scratch, server.Env{Now: c.now})
 	if err != nil {
 		return err
 	}
@@ -250,7 +250,7 @@ func (c *cli) backupVerify() *cobra.Command {
 			err = t.Verify(cmd.Context(), m)
 		} else {
 			g.add("checked", "decrypted and whole: every invariant holds")
-			err = c.withUnpacked(cmd.Context(), &bf, t, m, func(*node.Unpacked) error { return nil })
+			err = c.withUnpacked(cmd.Context(), &bf, t, m, func(*server.Unpacked) error { return nil })
 		}
 		if err != nil {
 			return err
@@ -262,8 +262,8 @@ func (c *cli) backupVerify() *cobra.Command {
 
 type drillText struct {
 	backupset.Manifest
-	Territories []node.DrillRow `json:"territories"`
-	Seconds     float64         `json:"seconds"`
+	Territories []server.DrillRow `json:"territories"`
+	Seconds     float64           `json:"seconds"`
 }
 
 func (c *cli) backupDrill() *cobra.Command {
@@ -288,8 +288,8 @@ passed is recorded in the target, where the masters find it for their metrics.`,
 		if err != nil {
 			return err
 		}
-		return c.withUnpacked(ctx, &bf, t, m, func(u *node.Unpacked) error {
-			rows, err := u.Drill(ctx, node.Env{Now: c.now})
+		return c.withUnpacked(ctx, &bf, t, m, func(u *server.Unpacked) error {
+			rows, err := u.Drill(ctx, server.Env{Now: c.now})
 			if err != nil {
 				return err
 			}
@@ -338,8 +338,8 @@ backup; it must then be reached at an address that one of the masters had.
 		if err != nil {
 			return err
 		}
-		return c.withUnpacked(cmd.Context(), &bf, t, m, func(u *node.Unpacked) error {
-			if node.Exists(s.Dir) {
+		return c.withUnpacked(cmd.Context(), &bf, t, m, func(u *server.Unpacked) error {
+			if server.Exists(s.Dir) {
 				return c.restoreInPlace(cmd, &rf, s, u.Snapshot)
 			}
 			// A refusal must not leave the identity of a living master where it could be run.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/checkup"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
 func (c *cli) certCommand() *cobra.Command {
@@ -42,7 +42,7 @@ of all other nodes as they have told last.`,
 		}
 		slices.SortStableFunc(certs, func(a, b api.Certificate) int { return cmp.Compare(a.Node, b.Node) })
 		ending := slices.ContainsFunc(certs, func(x api.Certificate) bool {
-			return !x.Ends.IsZero() && x.Ends.Sub(c.now()) < checkup.CertificateWarning
+			return !x.Ends.IsZero() && x.Ends.Sub(c.now()) < preflight.CertificateWarning
 		})
 		if ending {
 			c.note("a certificate ends soon or has ended: `tradepost doctor` at its node says what to do")

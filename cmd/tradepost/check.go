@@ -10,7 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 type checkText struct {
@@ -81,7 +81,7 @@ func (t checkText) write(w io.Writer) {
 
 func (c *cli) findings(ctx context.Context, dir string) ([]api.Finding, error) {
 	if dir != "" {
-		return node.CheckDir(ctx, dir, "")
+		return server.CheckDir(ctx, dir, "")
 	}
 	cl, err := c.client()
 	if err != nil {

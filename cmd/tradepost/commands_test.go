@@ -14,8 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/session"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // wants demands pieces of an output.
@@ -196,19 +196,19 @@ func TestNodeRemove(t *testing.T) {
 
 // TestStatusPage holds what a page of either role looks like.
 func TestStatusPage(t *testing.T) {
-	common := node.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
+	common := server.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
 	m, r := common, common
 	m.Role, r.Role = "master", "replica"
-	m.MasterStatus = &node.MasterStatus{Leader: 1, Sessions: 3, Frozen: []master.Frozen{{Node: 7, Site: "lisbon", Reason: session.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
+	m.MasterStatus = &server.MasterStatus{Leader: 1, Sessions: 3, Frozen: []master.Frozen{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
 		Raft:  master.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", Contact: "19ms"},
-		Store: node.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
+		Store: server.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
 	r.Ready, r.Sealing, r.NotReady = false, false, "the base is empty"
-	r.ReplicaStatus = &node.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
-		Cursor: 500, Verified: 480, Outbox: node.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
+	r.ReplicaStatus = &server.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
+		Cursor: 500, Verified: 480, Outbox: server.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
 	bad := r
-	bad.ReplicaStatus = &node.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
+	bad.ReplicaStatus = &server.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
 		Repaired: 2, RepairedRecords: 5, Overwritten: 3, GivenUp: 2, Damage: "scrub: outbox: 0000000000000007: checksum does not match"}
-	for name, s := range map[string]node.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
+	for name, s := range map[string]server.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
 		var got bytes.Buffer
 		statusGrid(s, noon).render(&got)
 		golden(t, name, got.String())

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) configCommand() *cobra.Command {
@@ -98,11 +98,11 @@ func settingCell(v any) string {
 }
 
 // tracedSettings is settings with the origin of each, also of the one that an error is about.
-func (c *cli) tracedSettings(sf *settingsFlags, flags *pflag.FlagSet) (s node.Settings, traced []settingText, err error) {
+func (c *cli) tracedSettings(sf *settingsFlags, flags *pflag.FlagSet) (s server.Settings, traced []settingText, err error) {
 	var lines map[string]int
 	file := c.configFile(sf)
 	if file != "" {
-		if lines, err = node.SettingLines(file); err != nil {
+		if lines, err = server.SettingLines(file); err != nil {
 			return s, nil, err
 		}
 	}
@@ -126,7 +126,7 @@ func (c *cli) tracedSettings(sf *settingsFlags, flags *pflag.FlagSet) (s node.Se
 }
 
 // flagsOf returns name and help of the flags, by pointers to the fields of s that they set.
-func flagsOf(s *node.Settings) map[any]settingFlag {
+func flagsOf(s *server.Settings) map[any]settingFlag {
 	out := map[any]settingFlag{}
 	for _, f := range settingFlags {
 		out[f.of(s)] = f
@@ -143,7 +143,7 @@ func (c *cli) configSchema() *cobra.Command {
 		Example: `  tradepost config schema > tradepost.schema.json`,
 		Args:    want(),
 		RunE: func(*cobra.Command, []string) error {
-			var s node.Settings
+			var s server.Settings
 			flagged, descriptions := flagsOf(&s), map[string]string{}
 			for _, x := range s.List() {
 				descriptions[x.Key] = flagged[x.Field].help
@@ -151,7 +151,7 @@ func (c *cli) configSchema() *cobra.Command {
 			if c.form == formTable {
 				c.form = formJSON
 			}
-			return c.print(node.SettingsSchema(descriptions), nil)
+			return c.print(server.SettingsSchema(descriptions), nil)
 		},
 	}
 }

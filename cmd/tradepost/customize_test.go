@@ -13,7 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/design"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 // TestCustomizePage runs docs/customize.md from top to bottom.
@@ -46,7 +46,7 @@ func TestCustomizePage(t *testing.T) {
 		t.Errorf("the second time the file changes\n%s", s)
 	}
 
-	var ours design.Design
+	var ours schemadiff.Design
 	var tree any
 	exported := ok(t, d, "entity", "export")
 	must(t, yaml.Unmarshal([]byte(exported), &tree))

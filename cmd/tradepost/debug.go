@@ -10,17 +10,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/checkup"
 	"github.com/tradepost-crm/tradepost/client"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/support"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/debugbundle"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
 type bundleText struct {
 	SchemaVersion int    `json:"schema_version"`
 	File          string `json:"file"`
-	support.Manifest
+	debugbundle.Manifest
 }
 
 func (c *cli) debugCommand() *cobra.Command {
@@ -62,12 +62,12 @@ works while the node is down.`,
 	return cmd
 }
 
-func (c *cli) writeBundle(ctx context.Context, name string, sources []support.Source) error {
+func (c *cli) writeBundle(ctx context.Context, name string, sources []debugbundle.Source) error {
 	f, err := c.create(name)
 	if err != nil {
 		return failed("write bundle", name, err)
 	}
-	m, err := support.Write(ctx, f, c.now(), sources)
+	m, err := debugbundle.Write(ctx, f, c.now(), sources)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, c.remove(name))
 	}
@@ -90,37 +90,37 @@ func (c *cli) writeBundle(ctx context.Context, name string, sources []support.So
 }
 
 // machineSources and nodeSources are the allow-list. Messages of errors are not on it: they may quote a record.
-func (c *cli) machineSources(s node.Settings) []support.Source {
-	return []support.Source{
-		support.Document("machine/version.json", "version go platform", func(context.Context) (versionText, error) { return thisVersion(), nil }),
-		support.Document("machine/settings.json", "dir listen.* advertise.* masters preset raft_log city country log_level log_format *.every sign_in.idle sign_in.most", func(context.Context) (map[string]any, error) {
+func (c *cli) machineSources(s server.Settings) []debugbundle.Source {
+	return []debugbundle.Source{
+		debugbundle.Document("machine/version.json", "version go platform", func(context.Context) (versionText, error) { return thisVersion(), nil }),
+		debugbundle.Document("machine/settings.json", "dir listen.* advertise.* masters preset raft_log city country log_level log_format *.every sign_in.idle sign_in.most", func(context.Context) (map[string]any, error) {
 			values := map[string]any{}
 			for _, x := range s.List() {
 				values[x.Key] = x.Value()
 			}
 			return values, nil
 		}),
-		support.Document("machine/checks.json", "check grade found remedy", func(ctx context.Context) ([]checkup.Finding, error) { return c.machine(s).Examine(ctx), nil }),
+		debugbundle.Document("machine/checks.json", "check grade found remedy", func(ctx context.Context) ([]preflight.Finding, error) { return c.machine(s).Examine(ctx), nil }),
 	}
 }
 
-func nodeSources(api *client.Client, duration time.Duration) []support.Source {
-	profile := func(kind string) support.Source {
-		return support.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return api.Profile(ctx, kind, duration) })
+func nodeSources(api *client.Client, duration time.Duration) []debugbundle.Source {
+	profile := func(kind string) debugbundle.Source {
+		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return api.Profile(ctx, kind, duration) })
 	}
-	return []support.Source{
-		support.Document("node/status.json", "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address relay.address code lease.state outbox.oldest suspect_since",
-			func(ctx context.Context) (s node.Status, err error) {
+	return []debugbundle.Source{
+		debugbundle.Document("node/status.json", "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address relay.address code lease.state outbox.oldest suspect_since",
+			func(ctx context.Context) (s server.Status, err error) {
 				err = api.Status(ctx, &s)
 				return s, err
 			}),
-		support.Document("node/nodes.json", "id site role status city *_address state since frozen_since thawed program services.* vitals.version vitals.above vitals.trouble vitals.oldest_unsent vitals.lease vitals.certificate_ends", api.Nodes),
-		support.Document("node/raft.json", "id address suffrage", api.Peers),
-		support.Document("node/autopilot.json", "contact_limit policy.* servers.*", api.Autopilot),
-		support.Document("node/upgrade.json", "nodes.site nodes.program", api.Upgrade),
-		support.Document("node/gossip.json", "members.* keys.id keys.state keys.from", api.Gossip),
-		support.Document("node/certificates.json", "kind site serial ends", api.Certificates),
+		debugbundle.Document("node/nodes.json", "id site role status city *_address state since frozen_since thawed program services.* vitals.version vitals.above vitals.trouble vitals.oldest_unsent vitals.lease vitals.certificate_ends", api.Nodes),
+		debugbundle.Document("node/raft.json", "id address suffrage", api.Peers),
+		debugbundle.Document("node/autopilot.json", "contact_limit policy.* servers.*", api.Autopilot),
+		debugbundle.Document("node/upgrade.json", "nodes.site nodes.program", api.Upgrade),
+		debugbundle.Document("node/gossip.json", "members.* keys.id keys.state keys.from", api.Gossip),
+		debugbundle.Document("node/certificates.json", "kind site serial ends", api.Certificates),
 		profile("goroutine"), profile("heap"),
-		support.Verbatim("node/metrics-before.txt", api.Scrape), profile("cpu"), support.Verbatim("node/metrics-after.txt", api.Scrape),
+		debugbundle.Verbatim("node/metrics-before.txt", api.Scrape), profile("cpu"), debugbundle.Verbatim("node/metrics-after.txt", api.Scrape),
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/crm/design"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 func (c *cli) entityApply() *cobra.Command {
@@ -40,8 +40,8 @@ tradepost entity export writes such a file.`,
 }
 
 // readDesign reads a design from YAML, of which JSON is a part.
-func (c *cli) readDesign(name string) (design.Design, error) {
-	var d design.Design
+func (c *cli) readDesign(name string) (schemadiff.Design, error) {
+	var d schemadiff.Design
 	b, err := c.input(name, api.MaxBody)
 	if err != nil {
 		return d, err
@@ -90,7 +90,7 @@ gets it with tradepost entity apply.`,
 		if all {
 			base = nil
 		}
-		d := design.Export(schema, base)
+		d := schemadiff.Export(schema, base)
 		if len(args) > 0 {
 			if d, err = only(schema, d, args); err != nil {
 				return err
@@ -102,8 +102,8 @@ gets it with tradepost entity apply.`,
 }
 
 // only keeps the entities named.
-func only(schema *crm.Schema, d design.Design, names []string) (design.Design, error) {
-	out := design.Design{Entities: []design.Entity{}}
+func only(schema *crm.Schema, d schemadiff.Design, names []string) (schemadiff.Design, error) {
+	out := schemadiff.Design{Entities: []schemadiff.Entity{}}
 	for _, name := range names {
 		if err := known(schema, name, ""); err != nil {
 			return out, err
@@ -117,7 +117,7 @@ func only(schema *crm.Schema, d design.Design, names []string) (design.Design, e
 	return out, nil
 }
 
-func writeDesign(w io.Writer, d design.Design) {
+func writeDesign(w io.Writer, d schemadiff.Design) {
 	b, err := json.Marshal(d)
 	if err == nil {
 		b, err = toYAML(b)

@@ -15,20 +15,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
-	"github.com/tradepost-crm/tradepost/audit"
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/insider"
-	"github.com/tradepost-crm/tradepost/jobs"
-	"github.com/tradepost-crm/tradepost/keyring"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/signin"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -60,7 +60,7 @@ type desk struct {
 	token  string // file
 	site   string
 	audit  *audit.Log // nil: there is none
-	watch  *insider.Watch
+	watch  *anomaly.Watch
 	signer *auth.Node // of what the node tells; nil: nobody asks for that
 
 	mu      sync.Mutex // protects what follows
@@ -118,11 +118,11 @@ func (d *desk) serve() {
 	must(d.tb, err)
 	must(d.tb, keys.Grow())
 	s, err := httpapi.New(httpapi.Config{
-		Jobs: work, Tokens: tokens, Gate: signin.New(signin.Config{Node: core.Trusted(app.SignIn), Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
+		Jobs: work, Tokens: tokens, Gate: identity.New(identity.Config{Node: core.Trusted(app.SignIn), Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
 		App: core, Self: deskNode, Role: "replica", Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), Now: d.clock,
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (any, error) {
-			s := node.Status{Role: "replica", Site: d.site, Node: deskNode, Ready: true, Head: 12, ReplicaStatus: &node.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
+			s := server.Status{Role: "replica", Site: d.site, Node: deskNode, Ready: true, Head: 12, ReplicaStatus: &server.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
 			if err := d.Ready(); err != nil {
 				s.Ready, s.NotReady = false, err.Error()
 			}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/devcluster"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/demo"
 )
 
 func (c *cli) devCommand() *cobra.Command {
-	var o devcluster.Options
+	var o demo.Options
 	var level string
 	cmd := &cobra.Command{
 		Use: "dev", Short: "Run a whole cluster on this machine, over a simulated WAN",
@@ -32,18 +32,18 @@ the story held.`,
 		Args: want(),
 	}
 	f := cmd.Flags()
-	f.IntVar(&o.Sites, "sites", devcluster.DefaultSites, "branches")
+	f.IntVar(&o.Sites, "sites", demo.DefaultSites, "branches")
 	f.StringSliceVar(&o.Cities, "cities", nil, "cities of the branches (default: far from each other)")
 	f.StringSliceVar(&o.Clients, "clients", nil, "cities from which clients keep writing and reading, wherever discovery sends them")
 	f.StringVar(&o.WAN, "wan", "world", "world, or a CSV file of round trips between cities")
-	f.IntVar(&o.Accounts, "accounts", devcluster.DefaultAccounts, "accounts of the sample company; 0: no data")
+	f.IntVar(&o.Accounts, "accounts", demo.DefaultAccounts, "accounts of the sample company; 0: no data")
 	f.StringVar(&o.Dir, "dir", "", "where the nodes' directories are made (default: a temporary directory)")
 	f.BoolVar(&o.Keep, "keep", false, "leave the temporary directory there at the end")
 	f.BoolVar(&o.Story, "story", false, "tell the story and exit")
 	f.IntVar(&o.HTTPPort, "http-port", 8400, "HTTP port of the first node, the others count on; 0: any free ports, as with --story")
 	f.Uint64Var(&o.Seed, "seed", 1, "seed of the sample data")
 	traces := f.String("traces", "", "send a trace of every edit to this OTLP/HTTP collector, as http://127.0.0.1:4318")
-	o.Configure = func(s *node.Settings) { s.Traces = node.Traces{Endpoint: *traces, Sample: 1} }
+	o.Configure = func(s *server.Settings) { s.Traces = server.Traces{Endpoint: *traces, Sample: 1} }
 	f.StringVar(&level, "log-level", "off", "logs of the nodes on standard error: off, debug, info, warn or error")
 	complete(cmd, "wan", "world")
 	complete(cmd, "log-level", "off", "debug", "info", "warn", "error")
@@ -66,7 +66,7 @@ the story held.`,
 		}
 		stopping := context.AfterFunc(cmd.Context(), func() { c.note("Stopping; Ctrl-C once more ends it at once") })
 		defer stopping()
-		return devcluster.Run(cmd.Context(), o, node.Env{Now: c.now, Version: programVersion(), Logger: log}, c.stdout)
+		return demo.Run(cmd.Context(), o, server.Env{Now: c.now, Version: programVersion(), Logger: log}, c.stdout)
 	}
 	return cmd
 }

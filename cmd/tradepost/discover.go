@@ -13,7 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
 // rediscover is how long commands go by the nodes that an earlier one was told of.

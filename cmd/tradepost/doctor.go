@@ -16,11 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/checkup"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
 func (c *cli) preflightCommand() *cobra.Command {
@@ -47,14 +47,14 @@ is changed. The exit code is 1 if a node would not work here.`,
 		if !slices.Contains([]string{"", "master", "replica"}, *role) {
 			return usage("--role", "%q is not master or replica", *role)
 		}
-		if id, err := node.ReadIdentity(s.Dir); err == nil && *role == "" {
+		if id, err := server.ReadIdentity(s.Dir); err == nil && *role == "" {
 			*role = string(id.Role)
 		}
 		m := c.machine(s)
 		m.Listen, m.Packets = portsOf(s, *role != "replica")
 		found := m.Examine(cmd.Context())
 		if err := s.CheckStart(); err != nil {
-			found = append(found, checkup.Finding{Check: "settings", Grade: checkup.Failure, Found: err.Error(), Remedy: "Mend that setting, or let the node's user read its file."})
+			found = append(found, preflight.Finding{Check: "settings", Grade: preflight.Failure, Found: err.Error(), Remedy: "Mend that setting, or let the node's user read its file."})
 		}
 		return c.diagnose(found, detailed, unfitHere)
 	}
@@ -64,9 +64,9 @@ is changed. The exit code is 1 if a node would not work here.`,
 const unfitHere = "a node does not work here"
 
 // machine is what is looked at for a node of these settings, which need not have been made yet.
-func (c *cli) machine(s node.Settings) checkup.Machine {
-	m := checkup.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.now(), Dial: new(net.Dialer).DialContext}
-	if id, err := node.ReadIdentity(s.Dir); err == nil {
+func (c *cli) machine(s server.Settings) preflight.Machine {
+	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.now(), Dial: new(net.Dialer).DialContext}
+	if id, err := server.ReadIdentity(s.Dir); err == nil {
 		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == cmp.Or(s.Advertise.Sync, s.Listen.Sync) })
 		m.Certificates = []string{filepath.Join(s.Dir, "ca.crt"), filepath.Join(s.Dir, "node.crt")}
 	}
@@ -77,7 +77,7 @@ func (c *cli) machine(s node.Settings) checkup.Machine {
 }
 
 // portsOf returns where a node listens.
-func portsOf(s node.Settings, master bool) (tcp, udp []string) {
+func portsOf(s server.Settings, master bool) (tcp, udp []string) {
 	tcp = []string{s.Listen.HTTP}
 	if master || s.Relay {
 		tcp = append(tcp, s.Listen.Sync)
@@ -92,8 +92,8 @@ func portsOf(s node.Settings, master bool) (tcp, udp []string) {
 }
 
 // localClient is client with address and token of the node of these settings, where no others are named.
-func (c *cli) localClient(cmd *cobra.Command, s node.Settings) (*client.Client, error) {
-	if _, err := node.ReadAdminToken(s.Dir); err == nil && c.tokenFile == "" {
+func (c *cli) localClient(cmd *cobra.Command, s server.Settings) (*client.Client, error) {
+	if _, err := server.ReadAdminToken(s.Dir); err == nil && c.tokenFile == "" {
 		c.tokenFile = filepath.Join(s.Dir, "admin.token")
 	}
 	if c.addr != defaultAddr || cmd.Flags().Changed("addr") {
@@ -161,26 +161,26 @@ or soon will not.`,
 	return cmd
 }
 
-func (c *cli) examineNode(ctx context.Context, api *client.Client) []checkup.Finding {
-	var status node.Status
+func (c *cli) examineNode(ctx context.Context, api *client.Client) []preflight.Finding {
+	var status server.Status
 	if err := api.Status(ctx, &status); err != nil {
 		remedy := cmp.Or(remedies[crm.CodeOf(err)], "Start it, or name its address with --addr; its log says why it stopped.")
-		return []checkup.Finding{{Check: "node at " + c.asked, Grade: checkup.Failure, Found: reason(err), Remedy: remedy}}
+		return []preflight.Finding{{Check: "node at " + c.asked, Grade: preflight.Failure, Found: reason(err), Remedy: remedy}}
 	}
 	found := symptoms(status, c.now())
 	if status.MasterStatus != nil && status.Leader != 0 {
-		found = append(found, quorumFinding(ctx, api, checkup.Warning))
+		found = append(found, quorumFinding(ctx, api, preflight.Warning))
 	}
 	return found
 }
 
 // quorumFinding says how the masters are; it is of grade ill if one is not healthy.
-func quorumFinding(ctx context.Context, api *client.Client, ill checkup.Grade) checkup.Finding {
+func quorumFinding(ctx context.Context, api *client.Client, ill preflight.Grade) preflight.Finding {
 	s, err := api.Autopilot(ctx)
-	f := checkup.Finding{Check: "quorum", Grade: checkup.Good, Found: quorumText(s)}
+	f := preflight.Finding{Check: "quorum", Grade: preflight.Good, Found: quorumText(s)}
 	switch {
 	case err != nil:
-		f.Grade, f.Found, f.Remedy = checkup.Warning, "the masters' health was not told", "Only admins are told: look at tradepost status of each master."
+		f.Grade, f.Found, f.Remedy = preflight.Warning, "the masters' health was not told", "Only admins are told: look at tradepost status of each master."
 	case !s.Healthy:
 		f.Grade, f.Remedy = ill, "Start or replace that master; tradepost operator autopilot state shows more."
 		for _, x := range s.Servers {
@@ -189,13 +189,13 @@ func quorumFinding(ctx context.Context, api *client.Client, ill checkup.Grade) c
 			}
 		}
 	case s.FailureTolerance == 0:
-		f.Grade, f.Remedy = checkup.Warning, "Nothing is decided while a voter is down; branches work on. With three voters one may be."
+		f.Grade, f.Remedy = preflight.Warning, "Nothing is decided while a voter is down; branches work on. With three voters one may be."
 	}
 	return f
 }
 
 // diagnose prints the findings, and ends with the verdict if one is a failure.
-func (c *cli) diagnose(found []checkup.Finding, detailed bool, verdict string) error {
+func (c *cli) diagnose(found []preflight.Finding, detailed bool, verdict string) error {
 	if err := c.print(list(found), func(w io.Writer) {
 		for _, f := range found {
 			fmt.Fprintf(w, "%-7s  %s: %s\n", f.Grade, f.Check, f.Found)
@@ -206,11 +206,11 @@ func (c *cli) diagnose(found []checkup.Finding, detailed bool, verdict string) e
 	}); err != nil {
 		return err
 	}
-	worst := checkup.Worst(found)
-	if worst == checkup.Failure {
+	worst := preflight.Worst(found)
+	if worst == preflight.Failure {
 		return &crm.Error{Code: codeUnfit, Message: verdict + ": see what is marked as a failure"}
 	}
-	return attention(detailed && worst == checkup.Warning)
+	return attention(detailed && worst == preflight.Warning)
 }
 
 const (
@@ -220,51 +220,51 @@ const (
 )
 
 // symptoms are what a node's state says of its health.
-func symptoms(s node.Status, now time.Time) []checkup.Finding {
-	var out []checkup.Finding
-	add := func(grade checkup.Grade, check, remedy, format string, args ...any) {
-		out = append(out, checkup.Finding{Check: check, Grade: grade, Found: fmt.Sprintf(format, args...), Remedy: remedy})
+func symptoms(s server.Status, now time.Time) []preflight.Finding {
+	var out []preflight.Finding
+	add := func(grade preflight.Grade, check, remedy, format string, args ...any) {
+		out = append(out, preflight.Finding{Check: check, Grade: grade, Found: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
 	if s.Ready {
-		add(checkup.Good, "node", "", "%s of %s, ready", s.Role, s.Site)
+		add(preflight.Good, "node", "", "%s of %s, ready", s.Role, s.Site)
 	} else {
-		add(checkup.Failure, "node", "Its log and docs/alerts.md say what to do.", "not ready: %s", s.NotReady)
+		add(preflight.Failure, "node", "Its log and docs/alerts.md say what to do.", "not ready: %s", s.NotReady)
 	}
 	if s.Ready && !s.Sealing {
-		add(checkup.Warning, "sealed fields", "It gets them from a master; one that was restored needs tradepost key import.", "no keys, so none can be entered or revealed")
+		add(preflight.Warning, "sealed fields", "It gets them from a master; one that was restored needs tradepost key import.", "no keys, so none can be entered or revealed")
 	}
 	if r := s.ReplicaStatus; r != nil {
 		switch {
 		case r.Connected:
 		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
-			add(checkup.Failure, "line to head office", "Its edits wait until somebody acts: see NodeTurnedAway in docs/alerts.md.", "the masters turn it away: %s", r.Trouble)
+			add(preflight.Failure, "line to head office", "Its edits wait until somebody acts: see NodeTurnedAway in docs/alerts.md.", "the masters turn it away: %s", r.Trouble)
 		default:
-			add(checkup.Warning, "line to head office", "People work on while the lease lasts. Look at the line, and at the firewall of the masters.", "cut: %s", r.Trouble)
+			add(preflight.Warning, "line to head office", "People work on while the lease lasts. Look at the line, and at the firewall of the masters.", "cut: %s", r.Trouble)
 		}
 		if r.Lease != nil && r.Lease.State != auth.Open.String() {
-			add(checkup.Failure, "lease", "Bring the line back; if it is up, see that a master leads.", "%s", leaseText(r.Lease))
+			add(preflight.Failure, "lease", "Bring the line back; if it is up, see that a master leads.", "%s", leaseText(r.Lease))
 		}
 		if off := time.Duration(r.OffsetMillis * float64(time.Millisecond)); off.Abs() > mostOffset {
-			add(checkup.Warning, "clock", "Start chrony or systemd-timesyncd.", "%v away from that of the masters", off.Round(time.Millisecond))
+			add(preflight.Warning, "clock", "Start chrony or systemd-timesyncd.", "%v away from that of the masters", off.Round(time.Millisecond))
 		}
 		if old := r.Outbox.Oldest; r.Connected && !old.IsZero() && now.Sub(old) > mostWait {
-			add(checkup.Warning, "edits to send", "tradepost outbox list shows them, and the node's log why they wait.", "%d wait, the oldest since %s", r.Outbox.Entries, old.Format(time.DateTime))
+			add(preflight.Warning, "edits to send", "tradepost outbox list shows them, and the node's log why they wait.", "%d wait, the oldest since %s", r.Outbox.Entries, old.Format(time.DateTime))
 		}
 		if r.Stuck || r.Damage != "" {
-			add(checkup.Failure, "data", "docs/alerts.md says what to do about damage.", "damaged, and not mended by itself: %s", r.Damage)
+			add(preflight.Failure, "data", "docs/alerts.md says what to do about damage.", "damaged, and not mended by itself: %s", r.Damage)
 		} else if len(r.Suspect) > 0 {
-			add(checkup.Warning, "data", "It repairs itself once it reaches a master; find out why: see StateDiverged in docs/alerts.md.", "digests differ from the masters'")
+			add(preflight.Warning, "data", "It repairs itself once it reaches a master; find out why: see StateDiverged in docs/alerts.md.", "digests differ from the masters'")
 		}
 	}
 	if m := s.MasterStatus; m != nil {
 		for _, f := range m.Frozen {
-			add(checkup.Warning, fmt.Sprintf("node %d", f.Node), "tradepost node thaw --help has the way out.", "frozen, its edits wait at %s", f.Site)
+			add(preflight.Warning, fmt.Sprintf("node %d", f.Node), "tradepost node thaw --help has the way out.", "frozen, its edits wait at %s", f.Site)
 		}
 		switch {
 		case m.Leader == 0:
-			add(checkup.Failure, "masters", "Start the other masters: most of them must run.", "nobody leads")
+			add(preflight.Failure, "masters", "Start the other masters: most of them must run.", "nobody leads")
 		case m.BackupAt.IsZero() || now.Sub(m.BackupAt) > mostBackup:
-			add(checkup.Warning, "backup", "tradepost backup schedule says why, or how to set one up.", "none since yesterday")
+			add(preflight.Warning, "backup", "tradepost backup schedule says why, or how to set one up.", "none since yesterday")
 		}
 	}
 	return out

@@ -12,33 +12,33 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/checkup"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
-func gradeOf(found []checkup.Finding, check string) checkup.Grade {
-	if i := slices.IndexFunc(found, func(f checkup.Finding) bool { return f.Check == check }); i >= 0 {
+func gradeOf(found []preflight.Finding, check string) preflight.Grade {
+	if i := slices.IndexFunc(found, func(f preflight.Finding) bool { return f.Check == check }); i >= 0 {
 		return found[i].Grade
 	}
 	return ""
 }
 
 // examined runs preflight or doctor with the settings, whatever they think of this machine.
-func examined(t *testing.T, command, settings string) []checkup.Finding {
+func examined(t *testing.T, command, settings string) []preflight.Finding {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte(settings), 0o600))
-	var found listing[checkup.Finding]
+	var found listing[preflight.Finding]
 	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", command, "--config", file, "--dir", dir, "-o", "json").stdout), &found))
 	return found.Items
 }
 
 func TestPreflight_AKeyThatCannotBeRead(t *testing.T) {
 	found := examined(t, "preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
-	if gradeOf(found, "settings") != checkup.Failure {
+	if gradeOf(found, "settings") != preflight.Failure {
 		t.Errorf("%+v", found)
 	}
 }
@@ -50,29 +50,29 @@ func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {
 	cert := filepath.Join(t.TempDir(), "web.crt")
 	must(t, os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
 	found := examined(t, "doctor", fmt.Sprintf("listen: {http: ':%d'}\nweb_cert: %s\nweb_key: %[2]s", server.Listener.Addr().(*net.TCPAddr).Port, cert))
-	if gradeOf(found, "node") != checkup.Good {
+	if gradeOf(found, "node") != preflight.Good {
 		t.Errorf("%+v", found)
 	}
 }
 
 func TestSymptoms_OfANodeThatIsReady(t *testing.T) {
-	branch := func(r node.ReplicaStatus) node.Status {
-		return node.Status{Ready: true, Sealing: true, ReplicaStatus: &r}
+	branch := func(r server.ReplicaStatus) server.Status {
+		return server.Status{Ready: true, Sealing: true, ReplicaStatus: &r}
 	}
-	if found := symptoms(branch(node.ReplicaStatus{Connected: true, Lease: &node.LeaseStatus{State: "open"}}), noon); checkup.Worst(found) != checkup.Good {
+	if found := symptoms(branch(server.ReplicaStatus{Connected: true, Lease: &server.LeaseStatus{State: "open"}}), noon); preflight.Worst(found) != preflight.Good {
 		t.Errorf("all is well: %+v", found)
 	}
 	for _, c := range []struct {
 		check string
-		want  checkup.Grade
-		of    node.Status
+		want  preflight.Grade
+		of    server.Status
 	}{
-		{"line to head office", checkup.Warning, branch(node.ReplicaStatus{})},
-		{"line to head office", checkup.Failure, branch(node.ReplicaStatus{Code: crm.CodeFrozen})},
-		{"lease", checkup.Failure, branch(node.ReplicaStatus{Lease: &node.LeaseStatus{State: "read_only"}})},
-		{"data", checkup.Warning, branch(node.ReplicaStatus{Suspect: []crm.TerritoryID{3}})},
-		{"sealed fields", checkup.Warning, node.Status{Ready: true}},
-		{"node 4", checkup.Warning, node.Status{Ready: true, MasterStatus: &node.MasterStatus{Leader: 1, Frozen: []master.Frozen{{Node: 4}}}}},
+		{"line to head office", preflight.Warning, branch(server.ReplicaStatus{})},
+		{"line to head office", preflight.Failure, branch(server.ReplicaStatus{Code: crm.CodeFrozen})},
+		{"lease", preflight.Failure, branch(server.ReplicaStatus{Lease: &server.LeaseStatus{State: "read_only"}})},
+		{"data", preflight.Warning, branch(server.ReplicaStatus{Suspect: []crm.TerritoryID{3}})},
+		{"sealed fields", preflight.Warning, server.Status{Ready: true}},
+		{"node 4", preflight.Warning, server.Status{Ready: true, MasterStatus: &server.MasterStatus{Leader: 1, Frozen: []master.Frozen{{Node: 4}}}}},
 	} {
 		if found := symptoms(c.of, noon); gradeOf(found, c.check) != c.want {
 			t.Errorf("want %s about %s, got %+v", c.want, c.check, found)

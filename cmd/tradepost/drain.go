@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/discovery"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
 // codeUnanswered is the code of an order that a node has not carried out in time.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/crm/match"
+	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
@@ -21,7 +21,7 @@ func (c *cli) duplicateCommand() *cobra.Command {
 func (c *cli) duplicateList() *cobra.Command {
 	limit, detailed := query.DefaultLimit, false
 	cmd := &cobra.Command{Use: "list ENTITY", Short: "Compare all accounts, contacts or leads, and list who may be the same, the likeliest first",
-		Args: want("ENTITY"), ValidArgs: match.Entities}
+		Args: want("ENTITY"), ValidArgs: dedupe.Entities}
 	cmd.Flags().IntVar(&limit, "limit", limit, "pairs at most")
 	detailedFlag(cmd, &detailed, "there are any")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -113,7 +113,7 @@ with what belonged to it. What anybody has changed since the merge stays so.`,
 // warnOfDuplicates tells whom a record that was just made may repeat. A node that cannot
 // say has not been asked for it.
 func (c *cli) warnOfDuplicates(ctx context.Context, cl *client.Client, entity string, fields api.Fields) func(made client.Edited) {
-	if !slices.Contains(match.Entities, entity) {
+	if !slices.Contains(dedupe.Entities, entity) {
 		return func(client.Edited) {}
 	}
 	found, err := cl.FindDuplicates(ctx, entity, fields)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/design"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 func (c *cli) entityCommand() *cobra.Command {
@@ -85,7 +85,7 @@ func (c *cli) entityShow() *cobra.Command {
 		for _, f := range e.Fields {
 			g.add(f.Name, f.Label, f.Kind, ruleText(f))
 		}
-		return c.print(one(design.Of(e)), g.render)
+		return c.print(one(schemadiff.Of(e)), g.render)
 	}}
 }
 
@@ -114,10 +114,10 @@ demands, come with tradepost field add.`,
 	}
 	entityFlags(cmd, &dry)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		e := design.Entity{Name: args[0], Want: given(cmd)}
+		e := schemadiff.Entity{Name: args[0], Want: given(cmd)}
 		for _, spec := range args[1:] {
 			name, rest, _ := strings.Cut(spec, ":")
-			f := design.Field{Name: name, Want: design.Members{}}
+			f := schemadiff.Field{Name: name, Want: schemadiff.Members{}}
 			kind, target, linked := strings.Cut(rest, ":")
 			if kind != "" {
 				f.Want.Set("kind", kind)
@@ -127,7 +127,7 @@ demands, come with tradepost field add.`,
 			}
 			e.Fields = append(e.Fields, f)
 		}
-		return c.design(cmd, design.Design{Entities: []design.Entity{e}}, dry, func(s *crm.Schema) error { return unused(s, args[0], "") })
+		return c.design(cmd, schemadiff.Design{Entities: []schemadiff.Entity{e}}, dry, func(s *crm.Schema) error { return unused(s, args[0], "") })
 	}
 	return cmd
 }
@@ -158,7 +158,7 @@ func (c *cli) entityEdit() *cobra.Command {
 	}
 	entityFlags(cmd, &dry)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.design(cmd, design.Design{Entities: []design.Entity{{Name: args[0], Want: given(cmd)}}}, dry, func(s *crm.Schema) error { return known(s, args[0], "") })
+		return c.design(cmd, schemadiff.Design{Entities: []schemadiff.Entity{{Name: args[0], Want: given(cmd)}}}, dry, func(s *crm.Schema) error { return known(s, args[0], "") })
 	}
 	return cmd
 }
@@ -168,9 +168,9 @@ func (c *cli) entityRetire() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "retire ENTITY", Short: "Take an entity out of use; its records are kept", Args: want("ENTITY"), ValidArgsFunction: c.live(entityNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			e := design.Entity{Name: args[0], Want: design.Members{}}
+			e := schemadiff.Entity{Name: args[0], Want: schemadiff.Members{}}
 			e.Want.Set("retired", !undo)
-			return c.design(cmd, design.Design{Entities: []design.Entity{e}}, dry, func(s *crm.Schema) error { return known(s, args[0], "") })
+			return c.design(cmd, schemadiff.Design{Entities: []schemadiff.Entity{e}}, dry, func(s *crm.Schema) error { return known(s, args[0], "") })
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "bring it back")
@@ -180,7 +180,7 @@ func (c *cli) entityRetire() *cobra.Command {
 
 // design has a design made true, if the live schema passes the check, and prints what
 // changed.
-func (c *cli) design(cmd *cobra.Command, d design.Design, dry bool, check func(*crm.Schema) error) error {
+func (c *cli) design(cmd *cobra.Command, d schemadiff.Design, dry bool, check func(*crm.Schema) error) error {
 	api, err := c.client()
 	if err != nil {
 		return err
@@ -197,7 +197,7 @@ func (c *cli) design(cmd *cobra.Command, d design.Design, dry bool, check func(*
 	return c.makeTrue(cmd.Context(), api, d, dry)
 }
 
-func (c *cli) makeTrue(ctx context.Context, api *client.Client, d design.Design, dry bool) error {
+func (c *cli) makeTrue(ctx context.Context, api *client.Client, d schemadiff.Design, dry bool) error {
 	got, err := api.Design(ctx, d, dry)
 	if err != nil {
 		return err

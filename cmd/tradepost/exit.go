@@ -12,19 +12,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/app"
-	"github.com/tradepost-crm/tradepost/audit"
-	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/backup"
+	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
+	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/datafile"
-	"github.com/tradepost-crm/tradepost/egress"
-	"github.com/tradepost-crm/tradepost/httpapi"
-	"github.com/tradepost-crm/tradepost/mail"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/rollout"
-	"github.com/tradepost-crm/tradepost/signin"
-	"github.com/tradepost-crm/tradepost/vault"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // The exit codes. Scripts rely on them: never renumber.
@@ -40,52 +40,52 @@ const (
 
 // exitCodes is the one table of error codes and exit codes.
 var exitCodes = map[crm.Code]int{
-	crm.CodeInvalid:         exitUsage,
-	crm.CodeUnknownEntity:   exitUsage,
-	crm.CodeUnknownField:    exitUsage,
-	crm.CodeRequired:        exitFailed,
-	crm.CodeNotFound:        exitFailed,
-	crm.CodeExists:          exitFailed,
-	crm.CodeDuplicateKey:    exitFailed,
-	crm.CodeResembles:       exitFailed,
-	crm.CodeDeleted:         exitFailed,
-	crm.CodeErased:          exitFailed,
-	crm.CodeTransition:      exitFailed,
-	crm.CodeApproval:        exitFailed,
-	crm.CodeRule:            exitFailed,
-	crm.CodeGuard:           exitFailed,
-	crm.CodeDependsOn:       exitFailed,
-	crm.CodeTerritory:       exitDenied,
-	crm.CodeConflict:        exitFailed,
-	crm.CodeReadOnly:        exitFailed,
-	crm.CodeRetired:         exitFailed,
-	crm.CodeTooLarge:        exitFailed,
-	crm.CodeInternal:        exitFailed,
-	crm.CodeUnavailable:     exitUnavailable,
-	crm.CodeTimeout:         exitDeadline,
-	crm.CodeUnauthorized:    exitDenied,
-	crm.CodeForbidden:       exitDenied,
-	app.CodeStepUp:          exitDenied,
-	signin.CodeSecondFactor: exitDenied,
-	signin.CodeSecondProof:  exitDenied,
-	signin.CodeTooMany:      exitDeadline,
-	crm.CodeCorrupt:         exitFailed,
-	crm.CodeFormat:          exitFailed,
-	crm.CodeLocked:          exitFailed,
-	crm.CodeDiskFull:        exitFailed,
-	crm.CodeUnsynced:        exitFailed,
-	crm.CodeNoLeader:        exitUnavailable,
-	crm.CodeFenced:          exitFailed,
-	crm.CodeFrozen:          exitFailed,
-	crm.CodeRemoved:         exitDenied,
-	crm.CodeWithheld:        exitFailed,
-	crm.CodePoison:          exitFailed,
-	crm.CodeStale:           exitUnavailable,
-	crm.CodeLeaseOver:       exitUnavailable,
-	crm.CodeLeaseLocked:     exitUnavailable,
+	crm.CodeInvalid:           exitUsage,
+	crm.CodeUnknownEntity:     exitUsage,
+	crm.CodeUnknownField:      exitUsage,
+	crm.CodeRequired:          exitFailed,
+	crm.CodeNotFound:          exitFailed,
+	crm.CodeExists:            exitFailed,
+	crm.CodeDuplicateKey:      exitFailed,
+	crm.CodeResembles:         exitFailed,
+	crm.CodeDeleted:           exitFailed,
+	crm.CodeErased:            exitFailed,
+	crm.CodeTransition:        exitFailed,
+	crm.CodeApproval:          exitFailed,
+	crm.CodeRule:              exitFailed,
+	crm.CodeGuard:             exitFailed,
+	crm.CodeDependsOn:         exitFailed,
+	crm.CodeTerritory:         exitDenied,
+	crm.CodeConflict:          exitFailed,
+	crm.CodeReadOnly:          exitFailed,
+	crm.CodeRetired:           exitFailed,
+	crm.CodeTooLarge:          exitFailed,
+	crm.CodeInternal:          exitFailed,
+	crm.CodeUnavailable:       exitUnavailable,
+	crm.CodeTimeout:           exitDeadline,
+	crm.CodeUnauthorized:      exitDenied,
+	crm.CodeForbidden:         exitDenied,
+	app.CodeStepUp:            exitDenied,
+	identity.CodeSecondFactor: exitDenied,
+	identity.CodeSecondProof:  exitDenied,
+	identity.CodeTooMany:      exitDeadline,
+	crm.CodeCorrupt:           exitFailed,
+	crm.CodeFormat:            exitFailed,
+	crm.CodeLocked:            exitFailed,
+	crm.CodeDiskFull:          exitFailed,
+	crm.CodeUnsynced:          exitFailed,
+	crm.CodeNoLeader:          exitUnavailable,
+	crm.CodeFenced:            exitFailed,
+	crm.CodeFrozen:            exitFailed,
+	crm.CodeRemoved:           exitDenied,
+	crm.CodeWithheld:          exitFailed,
+	crm.CodePoison:            exitFailed,
+	crm.CodeStale:             exitUnavailable,
+	crm.CodeLeaseOver:         exitUnavailable,
+	crm.CodeLeaseLocked:       exitUnavailable,
 
 	audit.CodeUnavailable: exitFailed,
-	datafile.CodeFileType: exitUsage,
+	importer.CodeFileType: exitUsage,
 	egress.CodeRefused:    exitFailed,
 	mail.CodeRefused:      exitFailed,
 	mail.CodeUnavailable:  exitUnavailable,
@@ -99,12 +99,12 @@ var exitCodes = map[crm.Code]int{
 	rollout.CodeUnsafe: exitFailed,
 	rollout.CodeBusy:   exitFailed,
 
-	vault.CodeShut:        exitUnavailable,
-	vault.CodeUnsupported: exitFailed,
-	vault.CodeKey:         exitUsage,
+	fscrypt.CodeShut:        exitUnavailable,
+	fscrypt.CodeUnsupported: exitFailed,
+	fscrypt.CodeKey:         exitUsage,
 
-	node.CodeMastersLive: exitFailed,
-	node.CodeNewerHere:   exitFailed,
+	server.CodeMastersLive: exitFailed,
+	server.CodeNewerHere:   exitFailed,
 
 	api.CodeNotServing:     exitUnavailable,
 	api.CodeRestarting:     exitUnavailable,
@@ -131,15 +131,15 @@ const (
 
 // remedies say what to do where the message of a code cannot know.
 var remedies = map[crm.Code]string{
-	crm.CodeNoLeader:     "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
-	api.CodeNotServing:   "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
-	crm.CodeDeleted:      "`tradepost record restore` brings it back",
-	crm.CodeStale:        "the node is behind or cut off; `tradepost status` says how far",
-	crm.CodeTimeout:      "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
-	crm.CodeUnauthorized: "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
-	crm.CodeInternal:     "the node's log tells more",
-	node.CodeNewerHere:   "--" + giveUpFlag + " does it all the same: " + giveUpHelp,
-	node.CodeMastersLive: "--" + abandonFlag + " does it all the same: " + abandonHelp,
+	crm.CodeNoLeader:       "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
+	api.CodeNotServing:     "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
+	crm.CodeDeleted:        "`tradepost record restore` brings it back",
+	crm.CodeStale:          "the node is behind or cut off; `tradepost status` says how far",
+	crm.CodeTimeout:        "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
+	crm.CodeUnauthorized:   "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
+	crm.CodeInternal:       "the node's log tells more",
+	server.CodeNewerHere:   "--" + giveUpFlag + " does it all the same: " + giveUpHelp,
+	server.CodeMastersLive: "--" + abandonFlag + " does it all the same: " + abandonHelp,
 }
 
 // unreachable is the remedy where the node at --addr did not answer.

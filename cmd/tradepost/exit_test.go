@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 // codesOf returns the constants of type Code that a package declares.
@@ -63,7 +63,7 @@ func typeString(x ast.Expr) string {
 
 func TestEveryCodeHasAnExitCode(t *testing.T) {
 	all := codesOf(t, "../../crm", "Code")
-	for name, code := range codesOf(t, "../../httpapi", "crm.Code") {
+	for name, code := range codesOf(t, "../../server/httpapi", "crm.Code") {
 		all[name] = code
 	}
 	if len(all) < 25 {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/design"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
 func (c *cli) fieldCommand() *cobra.Command {
@@ -26,9 +26,9 @@ func (c *cli) fieldAdd() *cobra.Command {
   tradepost field add machine status --option running --option scrapped="Thrown away" --move running:scrapped --default running
   tradepost field add machine number --series MAC`,
 	}
-	cmd.Flags().String("kind", "", "kind of its values: "+strings.Join(design.Kinds(), ", ")+" (default text, or what follows from other flags)")
+	cmd.Flags().String("kind", "", "kind of its values: "+strings.Join(schemadiff.Kinds(), ", ")+" (default text, or what follows from other flags)")
 	cmd.Flags().String("target", "", "entity that a link leads to")
-	complete(cmd, "kind", design.Kinds()...)
+	complete(cmd, "kind", schemadiff.Kinds()...)
 	fieldFlags(cmd, &dry)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return c.design(cmd, oneField(args, given(cmd)), dry, func(s *crm.Schema) error { return unused(s, args[0], args[1]) })
@@ -36,8 +36,8 @@ func (c *cli) fieldAdd() *cobra.Command {
 	return cmd
 }
 
-func oneField(args []string, want design.Members) design.Design {
-	return design.Design{Entities: []design.Entity{{Name: args[0], Fields: []design.Field{{Name: args[1], Want: want}}}}}
+func oneField(args []string, want schemadiff.Members) schemadiff.Design {
+	return schemadiff.Design{Entities: []schemadiff.Entity{{Name: args[0], Fields: []schemadiff.Field{{Name: args[1], Want: want}}}}}
 }
 
 func fieldFlags(cmd *cobra.Command, dry *bool) {
@@ -91,7 +91,7 @@ removed the records that have it keep it, and nobody can choose it any more.`,
 }
 
 // reoption lays down the options of f with some more and some less.
-func reoption(f *crm.Field, add, remove []string, want design.Members) error {
+func reoption(f *crm.Field, add, remove []string, want schemadiff.Members) error {
 	options, moves := slices.Clone(f.Options), slices.Clone(f.Moves)
 	for _, value := range remove {
 		n := len(options)
@@ -123,7 +123,7 @@ func (c *cli) fieldRetire() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "retire ENTITY FIELD", Short: "Take a field out of use; its values are kept", Args: want("ENTITY", "FIELD"), ValidArgsFunction: c.live(entityFields),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			want := design.Members{}
+			want := schemadiff.Members{}
 			want.Set("retired", !undo)
 			return c.design(cmd, oneField(args, want), dry, func(s *crm.Schema) error { return known(s, args[0], args[1]) })
 		},
@@ -137,8 +137,8 @@ func (c *cli) fieldRetire() *cobra.Command {
 var memberOf = map[string]string{"option": "options", "move": "moves", "alias": "aliases", "read-only": "read_only"}
 
 // given returns the members of a definition that flags of the command set.
-func given(cmd *cobra.Command) design.Members {
-	out := design.Members{}
+func given(cmd *cobra.Command) schemadiff.Members {
+	out := schemadiff.Members{}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if !f.Changed {
 			return

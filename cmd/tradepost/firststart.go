@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 // firstStartFlags let serve make its node, for containers: they have one command line and no shell.
@@ -22,12 +22,12 @@ func (ff *firstStartFlags) register(cmd *cobra.Command) {
 }
 
 // firstStart makes the node if there is none and the flags say how.
-func (c *cli) firstStart(ctx context.Context, ff firstStartFlags, s node.Settings, env node.Env) error {
-	if err := joinRole(ff.role); err != nil || node.Exists(s.Dir) || ff.site+ff.joinFile == "" {
+func (c *cli) firstStart(ctx context.Context, ff firstStartFlags, s server.Settings, env server.Env) error {
+	if err := joinRole(ff.role); err != nil || server.Exists(s.Dir) || ff.site+ff.joinFile == "" {
 		return err
 	}
 	if ff.site != "" {
-		_, err := node.Init(ctx, node.InitOptions{Settings: s, Site: ff.site}, env)
+		_, err := server.Init(ctx, server.InitOptions{Settings: s, Site: ff.site}, env)
 		return err
 	}
 	text, err := c.joinString(nil, ff.joinFile)
@@ -36,6 +36,6 @@ func (c *cli) firstStart(ctx context.Context, ff firstStartFlags, s node.Setting
 	}
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	_, err = node.Join(ctx, s, auth.Role(ff.role), text, env)
+	_, err = server.Join(ctx, s, auth.Role(ff.role), text, env)
 	return err
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 type identityText struct {
@@ -19,7 +19,7 @@ type identityText struct {
 	Dir           string   `json:"dir"`
 }
 
-func (c *cli) printIdentity(id node.Identity, dir string) error {
+func (c *cli) printIdentity(id server.Identity, dir string) error {
 	t := identityText{schemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir}
 	return c.print(t, func(w io.Writer) {
 		fmt.Fprintf(w, "%s %d at %s of cluster %s, in %s\n", t.Role, t.Node, t.Site, t.Cluster, t.Dir)
@@ -28,7 +28,7 @@ func (c *cli) printIdentity(id node.Identity, dir string) error {
 
 func (c *cli) initCommand() *cobra.Command {
 	var sf settingsFlags
-	var o node.InitOptions
+	var o server.InitOptions
 	cmd := &cobra.Command{
 		Use: "init --site NAME", Short: "Make the first master of a new cluster",
 		Long: `Make the directory of the first master of a new cluster: its CA, the node's
@@ -49,7 +49,7 @@ starts when the directory is first run with tradepost serve.`,
 		if o.Settings, err = c.settings(&sf, cmd.Flags()); err != nil {
 			return err
 		}
-		id, err := node.Init(cmd.Context(), o, node.Env{Now: c.now})
+		id, err := server.Init(cmd.Context(), o, server.Env{Now: c.now})
 		if err != nil {
 			return err
 		}

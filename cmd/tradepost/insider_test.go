@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
-	"github.com/tradepost-crm/tradepost/audit"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
-	"github.com/tradepost-crm/tradepost/insider"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
 // watched serves the desk anew with a witness and the default quotas, and returns what runs a command
@@ -27,7 +27,7 @@ func (d *desk) watched(t *testing.T) func(...string) result {
 	d.audit, err = audit.Open(audit.Config{Dir: t.TempDir(), Signer: signer})
 	must(t, err)
 	t.Cleanup(func() { d.audit.Close() })
-	d.watch = insider.New(insider.DefaultPolicy())
+	d.watch = anomaly.New(anomaly.DefaultPolicy())
 	d.serve()
 	ok(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis")
 	token := filepath.Join(t.TempDir(), "ana.token")
@@ -98,7 +98,7 @@ func TestInsider_NobodyMeetsItAtWork(t *testing.T) {
 		for _, s := range d.watch.Standings(d.clock()) {
 			if s.Actor == "ana@example.com" {
 				most = max(most, s.Shown)
-				if s.Verdict != insider.Nothing {
+				if s.Verdict != anomaly.Nothing {
 					t.Errorf("hour %d: %+v", hour, s)
 				}
 			}

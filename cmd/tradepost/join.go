@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/auth"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 // maxJoinFile bounds what is read as a join string, in bytes.
@@ -45,7 +45,7 @@ the replicas near it, and becomes a voter only when node promote says so.`,
 		}
 		ctx, cancel := c.deadline(cmd.Context())
 		defer cancel()
-		id, err := node.Join(ctx, s, auth.Role(role), text, node.Env{Now: c.now, Logger: c.logger(s)})
+		id, err := server.Join(ctx, s, auth.Role(role), text, server.Env{Now: c.now, Logger: c.logger(s)})
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) keyCommand() *cobra.Command {
@@ -115,7 +115,7 @@ The keys of records that were erased since, as far as the master's data tell, st
 destroyed. Start the master then; the others take the keys from it.`,
 		Example: `  tradepost key import tradepost-keys.age --dir /var/lib/tradepost --identity escrow.txt`,
 		Args:    want("FILE")}
-	cmd.Flags().StringVar(&dir, "dir", node.DefaultSettings().Dir, "the master's directory")
+	cmd.Flags().StringVar(&dir, "dir", server.DefaultSettings().Dir, "the master's directory")
 	cmd.Flags().StringVar(&identity, "identity", "", "file that age-keygen has written")
 	if err := cmd.MarkFlagRequired("identity"); err != nil {
 		panic(err)
@@ -129,7 +129,7 @@ destroyed. Start the master then; the others take the keys from it.`,
 		if err != nil {
 			return usage("--identity", "%s", reason(err))
 		}
-		if err := node.ImportKeys(dir, bytes.NewReader(escrow), bytes.NewReader(who)); err != nil {
+		if err := server.ImportKeys(dir, bytes.NewReader(escrow), bytes.NewReader(who)); err != nil {
 			return err
 		}
 		return c.printDone("imported", args[0])

@@ -8,7 +8,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/tradepost-crm/tradepost/keyring"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 )
 
 func TestKeys(t *testing.T) {

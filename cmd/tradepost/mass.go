@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/datafile"
 )
 
 func (c *cli) massCommand() *cobra.Command {
@@ -159,7 +159,7 @@ func (c *cli) readMass(ctx context.Context, api *client.Client, m *client.MassUp
 
 // massFields reads the fields that all records get.
 func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (api.Fields, error) {
-	given, err := datafile.ParseAssignments(schema, e, args)
+	given, err := importer.ParseAssignments(schema, e, args)
 	if err != nil {
 		return nil, err
 	}

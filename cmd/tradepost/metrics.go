@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/monitor"
+	"github.com/tradepost-crm/tradepost/configs/monitoring"
 )
 
 func (c *cli) metricsCommand() *cobra.Command {
@@ -24,7 +24,7 @@ func (c *cli) metricsCatalogue() *cobra.Command {
 		Example: "  tradepost metrics catalogue outbox",
 		RunE: func(_ *cobra.Command, args []string) error {
 			word := strings.ToLower(strings.Join(args, ""))
-			found := slices.DeleteFunc(monitor.Catalogue(), func(m monitor.Metric) bool { return !strings.Contains(strings.ToLower(m.Name+" "+m.Help), word) })
+			found := slices.DeleteFunc(monitoring.Catalogue(), func(m monitoring.Metric) bool { return !strings.Contains(strings.ToLower(m.Name+" "+m.Help), word) })
 			if len(found) == 0 {
 				c.note("No metric has %q in its name or meaning", word)
 			}
@@ -38,16 +38,16 @@ func (c *cli) metricsCatalogue() *cobra.Command {
 }
 
 func (c *cli) metricsRules() *cobra.Command {
-	var o monitor.Options
+	var o monitoring.Options
 	cmd := &cobra.Command{Use: "rules", Short: "Print recording and alert rules for Prometheus", Args: want(),
 		Example: "  tradepost metrics rules > /etc/prometheus/tradepost.rules.yaml"}
-	cmd.Flags().StringVar(&o.Job, "job", monitor.DefaultJob, "name of the job that scrapes the nodes")
-	cmd.Flags().StringVar(&o.Runbooks, "runbooks", monitor.DefaultRunbooks, "URL of docs/alerts.md, to which alerts link")
+	cmd.Flags().StringVar(&o.Job, "job", monitoring.DefaultJob, "name of the job that scrapes the nodes")
+	cmd.Flags().StringVar(&o.Runbooks, "runbooks", monitoring.DefaultRunbooks, "URL of docs/alerts.md, to which alerts link")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if u, err := url.Parse(o.Runbooks); err != nil || u.Host == "" || strings.ContainsAny(o.Runbooks, "#{") {
 			return usage("--runbooks", "%q is not the URL of a page, as https://wiki.example.com/tradepost/alerts", o.Runbooks)
 		}
-		rules := monitor.Rules(o)
+		rules := monitoring.Rules(o)
 		if c.form == formJSON {
 			return c.print(rules, nil)
 		}
@@ -62,14 +62,14 @@ func (c *cli) metricsDashboard() *cobra.Command {
 	cmd := &cobra.Command{Use: "dashboard [NAME]", Short: "Print a dashboard for Grafana, or write all into a directory", Args: want("[NAME]"),
 		Long:    "Print a dashboard as JSON for Grafana's import, or write files for its provisioning.\n",
 		Example: "  tradepost metrics dashboard fleet > fleet.json\n  tradepost metrics dashboard --to /var/lib/grafana/dashboards"}
-	boards := monitor.Dashboards()
+	boards := monitoring.Dashboards()
 	for _, d := range boards {
 		cmd.Long += fmt.Sprintf("\n  %-8s %s", d.Name, d.About)
 		cmd.ValidArgs = append(cmd.ValidArgs, d.Name)
 	}
 	cmd.Flags().StringVar(&dir, "to", "", "write tradepost-NAME.json into this directory; without NAME, of all")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		chosen := slices.DeleteFunc(slices.Clone(boards), func(d monitor.Dashboard) bool { return len(args) > 0 && d.Name != args[0] })
+		chosen := slices.DeleteFunc(slices.Clone(boards), func(d monitoring.Dashboard) bool { return len(args) > 0 && d.Name != args[0] })
 		switch names := strings.Join(cmd.ValidArgs, ", "); {
 		case len(chosen) == 0:
 			return usage(args[0], "no such dashboard; there are %s", names)
@@ -84,7 +84,7 @@ func (c *cli) metricsDashboard() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) writeDashboards(dir string, boards []monitor.Dashboard) error {
+func (c *cli) writeDashboards(dir string, boards []monitoring.Dashboard) error {
 	if err := c.mkdirAll(dir, 0o755); err != nil {
 		return usage("--to", "%s: %s", dir, reason(err))
 	}

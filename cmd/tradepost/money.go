@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // moneyText returns an amount of a report for people: rounded half away from zero
@@ -20,7 +20,7 @@ func moneyText(raw json.RawMessage) (text string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	return grouped3(amount.FloatString(int(trade.MinorDigits(m.Currency)))) + " " + m.Currency, true
+	return grouped3(amount.FloatString(int(derive.MinorDigits(m.Currency)))) + " " + m.Currency, true
 }
 
 // grouped3 puts a comma between groups of three digits before the point of a

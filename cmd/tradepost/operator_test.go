@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/leak"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/support"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/debugbundle"
+	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
 
 // ofRealMasters show what a desk has not; TestOperator does for them what TestEveryListHasJSON does for the rest.
@@ -30,13 +30,13 @@ var ofRealMasters = []string{"operator autopilot get", "operator autopilot state
 // loneMaster runs a cluster of one master, and returns how commands reach it, and its directory.
 func loneMaster(t *testing.T) (*desk, string) {
 	t.Helper()
-	s, env := node.DefaultSettings(), node.Env{Logger: slog.New(slog.DiscardHandler)}
+	s, env := server.DefaultSettings(), server.Env{Logger: slog.New(slog.DiscardHandler)}
 	s.Dir, s.RaftLog = t.TempDir(), "memory"
-	s.Listen = node.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
+	s.Listen = server.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
 	s.Advertise.Sync = "127.0.0.1:1" // a join string needs a port, and nobody calls
-	_, err := node.Init(t.Context(), node.InitOptions{Settings: s, Site: "hq"}, env)
+	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
-	n, err := node.Open(s, env)
+	n, err := server.Open(s, env)
 	must(t, err)
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(n.Run(t.Context()), n.Close()) }()
@@ -120,13 +120,13 @@ func testCanaries(t *testing.T, d *desk, dir string) {
 			t.Errorf("in the manifest: %+v", f)
 		}
 	}
-	if !slices.ContainsFunc(m.Files, func(f support.File) bool { return slices.Contains(f.Withheld, "mail.user") }) {
+	if !slices.ContainsFunc(m.Files, func(f debugbundle.File) bool { return slices.Contains(f.Withheld, "mail.user") }) {
 		t.Errorf("the manifest does not say what was withheld: %+v", m)
 	}
 	// These show that the search sees into documents, metrics and packed profiles.
 	allowed := []string{"Allowedville", "tradepost_autopilot_healthy 1", "memberLoop"}
 	for _, text := range slices.Concat(canaries, allowed) {
-		report, err := leak.For(text).Dirs(files)
+		report, err := leakscan.For(text).Dirs(files)
 		if err != nil || report.Files != len(m.Files)+1 || (len(report.Found) > 0) != slices.Contains(allowed, text) {
 			t.Errorf("search for %q: %+v, %v", text, report, err)
 		}
@@ -142,7 +142,7 @@ func testCanaries(t *testing.T, d *desk, dir string) {
 }
 
 // unpackBundle puts all files into one directory.
-func unpackBundle(t *testing.T, name string) (dir string, m support.Manifest) {
+func unpackBundle(t *testing.T, name string) (dir string, m debugbundle.Manifest) {
 	t.Helper()
 	z, err := gzip.NewReader(bytes.NewReader(readFile(t, name)))
 	must(t, err)

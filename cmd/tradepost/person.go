@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/privacy"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 func (c *cli) personCommand() *cobra.Command {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/placement"
-	"github.com/tradepost-crm/tradepost/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
 func (c *cli) placementCommand() *cobra.Command {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/placement"
-	"github.com/tradepost-crm/tradepost/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
 func TestPlacement_PrintsWhatTheDocsShow(t *testing.T) {

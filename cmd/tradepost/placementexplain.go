@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/planfile"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
 func (c *cli) placementExplain() *cobra.Command {

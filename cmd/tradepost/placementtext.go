@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tradepost-crm/tradepost/placement"
-	"github.com/tradepost-crm/tradepost/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
 func showPlan(w io.Writer, p *planfile.Plan) {

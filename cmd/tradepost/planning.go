@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/tradepost-crm/tradepost/placement"
-	"github.com/tradepost-crm/tradepost/planfile"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
 // A planning is what the commands that plan have in common.

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/datafile"
 )
 
 func (c *cli) recordCommand() *cobra.Command {
@@ -310,7 +310,7 @@ func (c *cli) fields(ctx context.Context, cl *client.Client, in *fieldsFlag, ent
 	if err != nil {
 		return nil, err
 	}
-	given, err := datafile.ParseAssignments(schema, e, args)
+	given, err := importer.ParseAssignments(schema, e, args)
 	if err != nil {
 		return nil, err
 	}

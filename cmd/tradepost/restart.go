@@ -14,8 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/discovery"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 type restartedText struct {
@@ -122,13 +122,13 @@ func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]a
 
 // afterNode returns how the node of this process has ended, unless it is to restart.
 func (c *cli) afterNode(ctx context.Context, dir string, ended error) (err error) {
-	if !errors.Is(ended, node.ErrRestart) {
+	if !errors.Is(ended, server.ErrRestart) {
 		return ended
 	}
 	if ctx.Err() == nil { // else it was told to stop meanwhile
 		err = fmt.Errorf("run the program anew: %w", c.restart())
 	}
-	if shut := node.ShutVault(dir); crm.CodeOf(shut) != crm.CodeNotFound {
+	if shut := server.ShutVault(dir); crm.CodeOf(shut) != crm.CodeNotFound {
 		return errors.Join(err, shut)
 	}
 	return err

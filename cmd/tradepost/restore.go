@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 type restoredText struct {
 	SchemaVersion int    `json:"schema_version"`
 	Dir           string `json:"dir"`
-	node.Restored
+	server.Restored
 }
 
 const restoreHelp = `All masters must be stopped: while one answers nothing is done, nor where this one
@@ -60,7 +60,7 @@ func (c *cli) snapshotRestore() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) restoreInPlace(cmd *cobra.Command, rf *restoreFlags, s node.Settings, snapshot string) error {
+func (c *cli) restoreInPlace(cmd *cobra.Command, rf *restoreFlags, s server.Settings, snapshot string) error {
 	if err := c.mayRestore(cmd.Context(), rf, s, snapshot, s.Dir); err != nil {
 		return err
 	}
@@ -69,22 +69,22 @@ func (c *cli) restoreInPlace(cmd *cobra.Command, rf *restoreFlags, s node.Settin
 
 // mayRestore asks the other masters, the data in s.Dir and the user whether anything speaks against
 // restoring that master into a directory.
-func (c *cli) mayRestore(ctx context.Context, rf *restoreFlags, s node.Settings, snapshot, into string) error {
+func (c *cli) mayRestore(ctx context.Context, rf *restoreFlags, s server.Settings, snapshot, into string) error {
 	if !rf.abandon {
-		if err := node.Alone(ctx, s, snapshot, node.Env{Now: c.now}); err != nil {
+		if err := server.Alone(ctx, s, snapshot, server.Env{Now: c.now}); err != nil {
 			return err
 		}
 	}
 	if !rf.giveUp {
-		if err := node.NoNewer(s, snapshot); err != nil {
+		if err := server.NoNewer(s, snapshot); err != nil {
 			return err
 		}
 	}
 	return c.confirm("make the master in " + into + " the only one, with what the snapshot holds")
 }
 
-func (c *cli) restoreSnapshot(cmd *cobra.Command, rf *restoreFlags, s node.Settings, snapshot string) error {
-	done, err := node.Restore(cmd.Context(), s, snapshot, node.Env{Now: c.now})
+func (c *cli) restoreSnapshot(cmd *cobra.Command, rf *restoreFlags, s server.Settings, snapshot string) error {
+	done, err := server.Restore(cmd.Context(), s, snapshot, server.Env{Now: c.now})
 	if err != nil {
 		return err
 	}
@@ -140,11 +140,11 @@ instead. See docs/restore.md.`,
 			return err
 		}
 		if !abandon {
-			if err := node.Alone(cmd.Context(), s, "", node.Env{Now: c.now}); err != nil {
+			if err := server.Alone(cmd.Context(), s, "", server.Env{Now: c.now}); err != nil {
 				return err
 			}
 		}
-		done, err := node.Promote(cmd.Context(), s, node.Env{Now: c.now})
+		done, err := server.Promote(cmd.Context(), s, server.Env{Now: c.now})
 		if err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ instead. See docs/restore.md.`,
 	return cmd
 }
 
-func (c *cli) printRestored(dir string, done node.Restored, next string) error {
+func (c *cli) printRestored(dir string, done server.Restored, next string) error {
 	c.note("Next: %s", next)
 	return c.print(restoredText{schemaVersion, dir, done}, func(w io.Writer) {
 		g := columns("what", "state")
@@ -174,7 +174,7 @@ func (c *cli) printRestored(dir string, done node.Restored, next string) error {
 	})
 }
 
-func removedText(done node.Restored) string {
+func removedText(done server.Restored) string {
 	if len(done.Removed) == 0 {
 		return ""
 	}

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/rollout"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) serveCommand() *cobra.Command {
@@ -29,7 +29,7 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 			return err
 		}
 		if *dry {
-			_, err := node.ReadIdentity(s.Dir)
+			_, err := server.ReadIdentity(s.Dir)
 			return cmp.Or(s.CheckStart(), err)
 		}
 		env := c.nodeEnv(s)
@@ -37,13 +37,13 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 			return err
 		}
 		env.Restartable = c.restartable
-		if err := node.Seed(cmd.Context(), s, env); err != nil {
+		if err := server.Seed(cmd.Context(), s, env); err != nil {
 			return err
 		}
-		if err := node.OpenVault(cmd.Context(), s, env); err != nil {
+		if err := server.OpenVault(cmd.Context(), s, env); err != nil {
 			return err
 		}
-		n, err := node.Open(s, env)
+		n, err := server.Open(s, env)
 		if err != nil {
 			return err
 		}
@@ -53,9 +53,9 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 }
 
 // nodeEnv is the world of a node in this process.
-func (c *cli) nodeEnv(s node.Settings) node.Env {
+func (c *cli) nodeEnv(s server.Settings) server.Env {
 	log := c.logger(s)
-	return node.Env{Now: c.now, Version: programVersion(), Logger: log, Fatal: func(err error) {
+	return server.Env{Now: c.now, Version: programVersion(), Logger: log, Fatal: func(err error) {
 		log.Error("the node cannot go on", "error", err)
 		c.exit(exitFailed)
 	}}

@@ -11,58 +11,58 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 // settingsFlags are the flags of the commands that make or run a node. A flag
 // beats the environment, which beats the file, which beats the default.
 type settingsFlags struct {
 	config string
-	given  node.Settings
+	given  server.Settings
 }
 
 // A settingFlag is a flag for one text of the settings.
 type settingFlag struct {
 	name, help string
-	of         func(*node.Settings) *string
+	of         func(*server.Settings) *string
 }
 
 var settingFlags = []settingFlag{
-	{"dir", "directory of the node's data", func(s *node.Settings) *string { return &s.Dir }},
-	{"http", "listen here for people and programs", func(s *node.Settings) *string { return &s.Listen.HTTP }},
-	{"web-cert", "file with the certificate for --http, and those between it and the CA; read again when it changes", func(s *node.Settings) *string { return &s.WebCert }},
-	{"web-key", "file with the private key of --web-cert", func(s *node.Settings) *string { return &s.WebKey }},
-	{"sync", "master or relay: listen here for replicas, at a master also for joining nodes", func(s *node.Settings) *string { return &s.Listen.Sync }},
-	{"raft", "master: listen here for the other masters", func(s *node.Settings) *string { return &s.Listen.Raft }},
-	{"gossip", "listen here for discovery, UDP and TCP; empty: no gossip", func(s *node.Settings) *string { return &s.Listen.Gossip }},
-	{"advertise-http", "address that others reach --http at", func(s *node.Settings) *string { return &s.Advertise.HTTP }},
-	{"advertise-sync", "address that others reach --sync at", func(s *node.Settings) *string { return &s.Advertise.Sync }},
-	{"advertise-raft", "address that others reach --raft at", func(s *node.Settings) *string { return &s.Advertise.Raft }},
-	{"advertise-gossip", "address that others reach --gossip at", func(s *node.Settings) *string { return &s.Advertise.Gossip }},
-	{"city", "city, shown beside the node", func(s *node.Settings) *string { return &s.City }},
-	{"country", "ISO 3166 code of the country, shown beside the city", func(s *node.Settings) *string { return &s.Country }},
-	{"preset", "master: Raft timing, region or wide", func(s *node.Settings) *string { return &s.Preset }},
-	{"raft-log", "master: Raft log store, wal or bbolt", func(s *node.Settings) *string { return &s.RaftLog }},
-	{"log-level", "debug, info, warn or error", func(s *node.Settings) *string { return &s.LogLevel }},
-	{"log-format", "text or json", func(s *node.Settings) *string { return &s.LogFormat }},
+	{"dir", "directory of the node's data", func(s *server.Settings) *string { return &s.Dir }},
+	{"http", "listen here for people and programs", func(s *server.Settings) *string { return &s.Listen.HTTP }},
+	{"web-cert", "file with the certificate for --http, and those between it and the CA; read again when it changes", func(s *server.Settings) *string { return &s.WebCert }},
+	{"web-key", "file with the private key of --web-cert", func(s *server.Settings) *string { return &s.WebKey }},
+	{"sync", "master or relay: listen here for replicas, at a master also for joining nodes", func(s *server.Settings) *string { return &s.Listen.Sync }},
+	{"raft", "master: listen here for the other masters", func(s *server.Settings) *string { return &s.Listen.Raft }},
+	{"gossip", "listen here for discovery, UDP and TCP; empty: no gossip", func(s *server.Settings) *string { return &s.Listen.Gossip }},
+	{"advertise-http", "address that others reach --http at", func(s *server.Settings) *string { return &s.Advertise.HTTP }},
+	{"advertise-sync", "address that others reach --sync at", func(s *server.Settings) *string { return &s.Advertise.Sync }},
+	{"advertise-raft", "address that others reach --raft at", func(s *server.Settings) *string { return &s.Advertise.Raft }},
+	{"advertise-gossip", "address that others reach --gossip at", func(s *server.Settings) *string { return &s.Advertise.Gossip }},
+	{"city", "city, shown beside the node", func(s *server.Settings) *string { return &s.City }},
+	{"country", "ISO 3166 code of the country, shown beside the city", func(s *server.Settings) *string { return &s.Country }},
+	{"preset", "master: Raft timing, region or wide", func(s *server.Settings) *string { return &s.Preset }},
+	{"raft-log", "master: Raft log store, wal or bbolt", func(s *server.Settings) *string { return &s.RaftLog }},
+	{"log-level", "debug, info, warn or error", func(s *server.Settings) *string { return &s.LogLevel }},
+	{"log-format", "text or json", func(s *server.Settings) *string { return &s.LogFormat }},
 }
 
 // A settingSwitch is a flag for what is on or off.
 type settingSwitch struct {
 	name, help string
-	of         func(*node.Settings) *bool
+	of         func(*server.Settings) *bool
 }
 
 var settingSwitches = []settingSwitch{
-	{"open-metrics", "serve /metrics without a token", func(s *node.Settings) *bool { return &s.OpenMetrics }},
-	{"relay", "replica: serve other replicas at --sync, as a relay", func(s *node.Settings) *bool { return &s.Relay }},
-	{"web-proxy", "serve --http without TLS also to other machines: a proxy in front has it", func(s *node.Settings) *bool { return &s.WebProxy }},
+	{"open-metrics", "serve /metrics without a token", func(s *server.Settings) *bool { return &s.OpenMetrics }},
+	{"relay", "replica: serve other replicas at --sync, as a relay", func(s *server.Settings) *bool { return &s.Relay }},
+	{"web-proxy", "serve --http without TLS also to other machines: a proxy in front has it", func(s *server.Settings) *bool { return &s.WebProxy }},
 }
 
 func (sf *settingsFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&sf.config, "config", "", "YAML file of settings (default: $TRADEPOST_CONFIG, or none)")
-	defaults := node.DefaultSettings()
+	defaults := server.DefaultSettings()
 	for _, s := range settingFlags {
 		f.StringVar(s.of(&sf.given), s.name, *s.of(&defaults), s.help)
 	}
@@ -78,7 +78,7 @@ func (sf *settingsFlags) register(cmd *cobra.Command) {
 // registerPlace is register for a command about a node that is there.
 func (sf *settingsFlags) registerPlace(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&sf.config, "config", "", "YAML file of settings (default: $TRADEPOST_CONFIG, or none)")
-	cmd.Flags().StringVar(&sf.given.Dir, "dir", node.DefaultSettings().Dir, "directory of the node's data")
+	cmd.Flags().StringVar(&sf.given.Dir, "dir", server.DefaultSettings().Dir, "directory of the node's data")
 }
 
 // configFile returns the file of settings, "" if there is none.
@@ -88,8 +88,8 @@ func (c *cli) configFile(sf *settingsFlags) string {
 }
 
 // settings lays file, environment and flags over the defaults.
-func (c *cli) settings(sf *settingsFlags, flags *pflag.FlagSet) (node.Settings, error) {
-	s := node.DefaultSettings()
+func (c *cli) settings(sf *settingsFlags, flags *pflag.FlagSet) (server.Settings, error) {
+	s := server.DefaultSettings()
 	if path := c.configFile(sf); path != "" {
 		if err := s.LoadFile(path); err != nil {
 			return s, err
@@ -140,7 +140,7 @@ func shellWord(s string) string {
 }
 
 // logger returns the log of a node: standard error, as standard output is data.
-func (c *cli) logger(s node.Settings) *slog.Logger {
+func (c *cli) logger(s server.Settings) *slog.Logger {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(s.LogLevel)); err != nil {
 		panic("log level " + s.LogLevel + " was validated") // by Settings.Validate

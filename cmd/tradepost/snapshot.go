@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 type snapshotText struct {
@@ -47,7 +47,7 @@ on its way, the master keeps what changes meanwhile beside it.`,
 		if err != nil {
 			return err
 		}
-		info, err := node.SaveBackup(cmd.Context(), args[0], func(w io.Writer) error { return withoutTimeout(api).Backup(cmd.Context(), w) })
+		info, err := server.SaveBackup(cmd.Context(), args[0], func(w io.Writer) error { return withoutTimeout(api).Backup(cmd.Context(), w) })
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (c *cli) snapshotInspect() *cobra.Command {
 		Long: `Read a snapshot on this machine whole: its checksum, its structure, every
 invariant of its data, and that it holds what it says. The file is only read.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := node.VerifyBackup(cmd.Context(), args[0])
+			info, err := server.VerifyBackup(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -91,7 +91,7 @@ is safe: branches may then forget the edits that it holds. So keep the file, and
 it elsewhere: after a restore of anything older a branch may lack edits to send
 again. Scheduled backups are announced by themselves.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := node.VerifyBackup(cmd.Context(), args[0])
+			info, err := server.VerifyBackup(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

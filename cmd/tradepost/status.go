@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/auth"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) statusCommand() *cobra.Command {
@@ -24,7 +24,7 @@ func (c *cli) statusCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		var s node.Status
+		var s server.Status
 		if err := api.Status(cmd.Context(), &s); err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ func detailedFlag(cmd *cobra.Command, into *bool, when string) {
 }
 
 // statusGrid is the page of one node: what a person asks first comes first.
-func statusGrid(s node.Status, now time.Time) *grid {
+func statusGrid(s server.Status, now time.Time) *grid {
 	g := columns("what", "state")
 	g.whole = true
 	place := s.Site
@@ -85,7 +85,7 @@ func statusGrid(s node.Status, now time.Time) *grid {
 // oldBackup is the age at which the last backup is called old.
 const oldBackup = 36 * time.Hour
 
-func backupState(s *node.MasterStatus, now time.Time) string {
+func backupState(s *server.MasterStatus, now time.Time) string {
 	if s.BackupAt.IsZero() {
 		return "none: make one with tradepost backup run"
 	}
@@ -97,7 +97,7 @@ func backupState(s *node.MasterStatus, now time.Time) string {
 	return text
 }
 
-func masterRows(g *grid, s node.Status, now time.Time) {
+func masterRows(g *grid, s server.Status, now time.Time) {
 	leader := "none is known"
 	switch {
 	case s.Leads:
@@ -134,7 +134,7 @@ func contact(raft string) string {
 	return d.Round(time.Millisecond).String() + " ago"
 }
 
-func replicaRows(g *grid, s node.Status, now time.Time) {
+func replicaRows(g *grid, s server.Status, now time.Time) {
 	g.add("masters", lineState(s.ReplicaStatus))
 	if len(s.Candidates) > 1 {
 		g.add("nearest", candidatesText(s.Candidates))
@@ -170,7 +170,7 @@ func replicaRows(g *grid, s node.Status, now time.Time) {
 }
 
 // leaseText says what people may do at a branch by its lease.
-func leaseText(l *node.LeaseStatus) string {
+func leaseText(l *server.LeaseStatus) string {
 	switch l.State {
 	case auth.ReadOnly.String():
 		return "over for " + ago(-l.LeftSeconds) + ": people can read, and not edit, until the line is back"
@@ -181,7 +181,7 @@ func leaseText(l *node.LeaseStatus) string {
 }
 
 // digestText says whether the node holds what the masters do.
-func digestText(r *node.ReplicaStatus, now time.Time) string {
+func digestText(r *server.ReplicaStatus, now time.Time) string {
 	out := fmt.Sprintf("equal to the masters' at rev %d", r.Verified)
 	switch {
 	case len(r.Suspect) > 0:
@@ -205,10 +205,10 @@ func digestText(r *node.ReplicaStatus, now time.Time) string {
 }
 
 // candidatesText lists who may serve the node, the nearest first.
-func candidatesText(list []node.CandidateStatus) string {
+func candidatesText(list []server.CandidateStatus) string {
 	list = slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b node.CandidateStatus) int {
-		unknown := func(c node.CandidateStatus) bool { return c.Down || c.RTTMillis == 0 }
+	slices.SortStableFunc(list, func(a, b server.CandidateStatus) int {
+		unknown := func(c server.CandidateStatus) bool { return c.Down || c.RTTMillis == 0 }
 		if unknown(a) != unknown(b) {
 			return map[bool]int{false: -1, true: 1}[unknown(a)]
 		}
@@ -231,7 +231,7 @@ func candidatesText(list []node.CandidateStatus) string {
 	return strings.Join(out, ", ")
 }
 
-func relayText(r *node.RelayStatus) string {
+func relayText(r *server.RelayStatus) string {
 	text := fmt.Sprintf("serves %s at %s", count(r.Nodes, "node"), r.Address)
 	if r.Trouble != "" {
 		text = fmt.Sprintf("serves nobody at %s: %s", r.Address, r.Trouble)
@@ -239,7 +239,7 @@ func relayText(r *node.RelayStatus) string {
 	return text
 }
 
-func lineState(r *node.ReplicaStatus) string {
+func lineState(r *server.ReplicaStatus) string {
 	if !r.Connected {
 		if r.Master == "" {
 			return "not connected"
@@ -256,7 +256,7 @@ func lineState(r *node.ReplicaStatus) string {
 	return out
 }
 
-func positionText(s node.Status) string {
+func positionText(s server.Status) string {
 	switch {
 	case s.Moving:
 		return fmt.Sprintf("moves to timeline %d of restored masters, the one before is shown; they have rev %d", s.Timeline, s.Head)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 
 // supervised runs the node and, under systemd, reports on it as sd_notify(3) describes. It never says
 // STOPPING, because the process may go on as a newer binary.
-func (c *cli) supervised(ctx context.Context, n *node.Node) error {
+func (c *cli) supervised(ctx context.Context, n *server.Node) error {
 	socket, _ := c.lookup("NOTIFY_SOCKET")
 	if socket == "" {
 		return n.Run(ctx)
@@ -47,7 +47,7 @@ func (c *cli) supervised(ctx context.Context, n *node.Node) error {
 
 // keepNotifying feeds the watchdog only after the node has told its status, which takes its locks: a
 // node that hangs is restarted, and one that is merely cut off is not.
-func keepNotifying(ctx context.Context, every time.Duration, status func(context.Context) (node.Status, error), notify func(string)) {
+func keepNotifying(ctx context.Context, every time.Duration, status func(context.Context) (server.Status, error), notify func(string)) {
 	for began, started := time.Now(), false; ; {
 		s, err := status(ctx)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) topCommand() *cobra.Command {
@@ -56,7 +56,7 @@ Keys: ` + liveKeys,
 // A fleetFrame is the fleet at one moment.
 type fleetFrame struct {
 	At        time.Time      `json:"at"`
-	Status    node.Status    `json:"status"`               // of the node that was asked
+	Status    server.Status  `json:"status"`               // of the node that was asked
 	Decisions *float64       `json:"decisions_per_second"` // since the frame before; null: not known
 	Nodes     []api.NodeText `json:"nodes"`
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) nodeTop() *cobra.Command {
@@ -99,13 +99,13 @@ func readCounters(text []byte, at time.Time) (*nodeCounters, error) {
 
 // A nodeFrame is what a node has done between two looks.
 type nodeFrame struct {
-	At         time.Time   `json:"at"`
-	Status     node.Status `json:"status"`
-	Cores      float64     `json:"cores"` // of processor time a second
-	Memory     int64       `json:"memory_bytes"`
-	Goroutines int         `json:"goroutines"`
-	InFlight   int         `json:"in_flight"`
-	Routes     []routeLoad `json:"routes"` // that were ever asked for
+	At         time.Time     `json:"at"`
+	Status     server.Status `json:"status"`
+	Cores      float64       `json:"cores"` // of processor time a second
+	Memory     int64         `json:"memory_bytes"`
+	Goroutines int           `json:"goroutines"`
+	InFlight   int           `json:"in_flight"`
+	Routes     []routeLoad   `json:"routes"` // that were ever asked for
 }
 
 // A routeLoad is the requests to a route; rates are a second.

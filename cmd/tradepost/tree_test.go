@@ -129,7 +129,7 @@ func readFile(tb testing.TB, name string) []byte {
 func TestEveryListHasJSON(t *testing.T) {
 	d, account, conflict := newBusyDesk(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
-	ok(t, d, "placement", "plan", "../../planfile/testdata/fleet.yaml", "--save", plan)
+	ok(t, d, "placement", "plan", "../../crm/fleet/planfile/testdata/fleet.yaml", "--save", plan)
 	args := map[string][]string{
 		"backup list": {"--from", t.TempDir()},
 		"record list": {"account"}, "duplicate list": {"account"}, "tag list": {"account"}, "record get": {"account", account}, "customer show": {account}, "conflict show": {conflict},

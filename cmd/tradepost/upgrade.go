@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tradepost-crm/tradepost/checkup"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
+	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/preflight"
 	"github.com/tradepost-crm/tradepost/syncproto"
-	"github.com/tradepost-crm/tradepost/upgrade"
 )
 
 func (c *cli) upgradeCommand() *cobra.Command {
@@ -94,7 +94,7 @@ The exit code is 1 if the upgrade should not begin.`,
 	}
 	detailedFlag(cmd, &detailed, "there is a warning")
 	cmd.RunE = c.atNode(func(ctx context.Context, api *client.Client, _ []string) error {
-		var s node.Status
+		var s server.Status
 		if err := api.Status(ctx, &s); err != nil {
 			return err
 		}
@@ -102,9 +102,9 @@ The exit code is 1 if the upgrade should not begin.`,
 			return usage("--addr", "node %d is a replica; ask a master", s.Node)
 		}
 		active := s.Level
-		found := append([]checkup.Finding{versionFinding(active), quorumFinding(ctx, api, checkup.Failure)}, symptoms(s, c.now())...)
+		found := append([]preflight.Finding{versionFinding(active), quorumFinding(ctx, api, preflight.Failure)}, symptoms(s, c.now())...)
 		if versions, err := api.Upgrade(ctx); active < syncproto.MaxVersion && (err != nil || !versions.Held()) {
-			found = append(found, checkup.Finding{Check: "way back", Grade: checkup.Warning, Found: "no master is known to hold the upgrade: it is final once the last one has this program",
+			found = append(found, preflight.Finding{Check: "way back", Grade: preflight.Warning, Found: "no master is known to hold the upgrade: it is final once the last one has this program",
 				Remedy: "tradepost upgrade hold --dir DIR, on the machine of a master."})
 		}
 		return c.diagnose(found, detailed, "the upgrade should not begin")
@@ -112,10 +112,10 @@ The exit code is 1 if the upgrade should not begin.`,
 	return cmd
 }
 
-func versionFinding(active uint16) checkup.Finding {
-	f := checkup.Finding{Check: "version", Grade: checkup.Good, Found: fmt.Sprintf("%d is active, and this program knows %d to %d", active, syncproto.MinVersion, syncproto.MaxVersion)}
+func versionFinding(active uint16) preflight.Finding {
+	f := preflight.Finding{Check: "version", Grade: preflight.Good, Found: fmt.Sprintf("%d is active, and this program knows %d to %d", active, syncproto.MinVersion, syncproto.MaxVersion)}
 	if active < syncproto.MinVersion || active > syncproto.MaxVersion {
-		f.Grade, f.Remedy = checkup.Failure, "Take a release that knows the active version: a cluster does not go back."
+		f.Grade, f.Remedy = preflight.Failure, "Take a release that knows the active version: a cluster does not go back."
 	}
 	return f
 }
@@ -142,7 +142,7 @@ while the master still runs a release that does not know of holds.`,
 			}
 		}
 		if dir != "" {
-			err = node.HoldUpgrade(dir, !release)
+			err = server.HoldUpgrade(dir, !release)
 		} else {
 			err = api.HoldUpgrade(ctx, !release)
 		}

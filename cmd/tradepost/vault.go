@@ -10,8 +10,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/node"
-	"github.com/tradepost-crm/tradepost/vault"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server"
 )
 
 func (c *cli) vaultCommand() *cobra.Command {
@@ -19,7 +19,7 @@ func (c *cli) vaultCommand() *cobra.Command {
 }
 
 // ofDir returns a command about the node in a directory of this machine.
-func (c *cli) ofDir(cmd *cobra.Command, run func(cmd *cobra.Command, s node.Settings) error) *cobra.Command {
+func (c *cli) ofDir(cmd *cobra.Command, run func(cmd *cobra.Command, s server.Settings) error) *cobra.Command {
 	var sf settingsFlags
 	sf.registerPlace(cmd)
 	cmd.Args = want()
@@ -44,8 +44,8 @@ is lost: do it again. A master has to answer.
 The file system has to be able to encrypt, as ext4 is with its feature encrypt.
 Masters have no vault: encrypt the whole disk there.`,
 		Example: `  tradepost vault make --dir /var/lib/tradepost`,
-	}, func(cmd *cobra.Command, s node.Settings) error {
-		if err := node.MakeVault(cmd.Context(), s, c.nodeEnv(s)); err != nil {
+	}, func(cmd *cobra.Command, s server.Settings) error {
+		if err := server.MakeVault(cmd.Context(), s, c.nodeEnv(s)); err != nil {
 			return err
 		}
 		return c.printDone("encrypted", s.Dir)
@@ -63,12 +63,12 @@ or a pipe. tradepost serve, if it waits, goes on at once.
 When the line is back the vault gets another lock, which this recovery key does not open.
 Run it as the user who runs the node.`,
 		Example: `  tradepost vault open --dir /var/lib/tradepost`,
-	}, func(cmd *cobra.Command, s node.Settings) error {
-		n, lock, err := node.VaultLock(s.Dir)
+	}, func(cmd *cobra.Command, s server.Settings) error {
+		n, lock, err := server.VaultLock(s.Dir)
 		if err != nil {
 			return err
 		}
-		err = node.AskVault(cmd.Context(), s, c.nodeEnv(s))
+		err = server.AskVault(cmd.Context(), s, c.nodeEnv(s))
 		if err == nil {
 			return c.printDone("opened", s.Dir)
 		}
@@ -90,17 +90,17 @@ Run it as the user who runs the node.`,
 func (c *cli) enterKey(dir string) error {
 	lines := bufio.NewScanner(io.LimitReader(c.stdin, 1<<16))
 	for lines.Scan() {
-		key, err := vault.ParseKey(lines.Text())
+		key, err := fscrypt.ParseKey(lines.Text())
 		if err == nil {
-			err = node.RecoverVault(dir, key)
+			err = server.RecoverVault(dir, key)
 		}
-		if crm.CodeOf(err) != vault.CodeKey || !c.stdinTTY {
+		if crm.CodeOf(err) != fscrypt.CodeKey || !c.stdinTTY {
 			return err
 		}
 		c.note("%v", err)
 		c.note("Once more:")
 	}
-	return &crm.Error{Code: vault.CodeShut, Op: "open vault", Item: dir, Message: "no recovery key came in, so it stays shut", Err: lines.Err()}
+	return &crm.Error{Code: fscrypt.CodeShut, Op: "open vault", Item: dir, Message: "no recovery key came in, so it stays shut", Err: lines.Err()}
 }
 
 func (c *cli) vaultShut() *cobra.Command {
@@ -109,8 +109,8 @@ func (c *cli) vaultShut() *cobra.Command {
 		Long: `Take the key of a node's vault out of this machine's memory. A node does so itself when
 it stops; this is for after tradepost vault open, or when the node was killed.`,
 		Example: `  tradepost vault shut --dir /var/lib/tradepost`,
-	}, func(_ *cobra.Command, s node.Settings) error {
-		if err := node.ShutVault(s.Dir); err != nil {
+	}, func(_ *cobra.Command, s server.Settings) error {
+		if err := server.ShutVault(s.Dir); err != nil {
 			return err
 		}
 		return c.printDone("shut", s.Dir)

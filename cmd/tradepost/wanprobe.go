@@ -13,7 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
-	"github.com/tradepost-crm/tradepost/wan"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
 func (c *cli) wanProbe() *cobra.Command {

@@ -1,4 +1,4 @@
-# For promtool test rules. Written from monitor/testdata/cases.yaml.
+# For promtool test rules. Written from configs/monitoring/testdata/cases.yaml.
 evaluation_interval: 1m
 rule_files:
     - alerts.yaml

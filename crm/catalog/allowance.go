@@ -3,7 +3,7 @@ package catalog
 import "github.com/tradepost-crm/tradepost/crm"
 
 // allowance is how many pieces of a product a site may promise without asking. Head
-// office says what is granted; package trade keeps the rest. Every site sees what the
+// office says what is granted; package derive keeps the rest. Every site sees what the
 // others have.
 func allowance() *crm.Entity {
 	return &crm.Entity{ID: Allowance, Name: "allowance", Label: "Allowance", Plural: "Allowances", Home: crm.HomeShared, Title: []string{"site"},

@@ -83,7 +83,7 @@ func owner(aliases ...string) *crm.Field {
 	return link(17, "owner", "Owner", "user", alias("OwnerId", "Owner.Name", "Record owner", "Assigned to", "Assigned user"), alias(aliases...))
 }
 
-// sealed holds what nobody reads on a disk: see package seal.
+// sealed holds what nobody reads on a disk: see package fieldcrypt.
 func sealed(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
 	return field(id, name, label, crm.Sealed, edits)
 }

@@ -17,7 +17,7 @@ const (
 )
 
 // file is what people attach to a record of any entity. Its checksum is set last, so that one
-// without is on its way. Package access has who sees the record see it, and package trade keeps it
+// without is on its way. Package access has who sees the record see it, and package derive keeps it
 // in the record's territory.
 func file() *crm.Entity {
 	return &crm.Entity{ID: File, Name: "file", Label: "File", Plural: "Files", Home: crm.HomeRoot, Parent: "account", Title: []string{"name"},

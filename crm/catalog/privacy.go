@@ -3,7 +3,7 @@ package catalog
 import "github.com/tradepost-crm/tradepost/crm"
 
 // consent is what a person has agreed to, or why they are written to without that. It is only
-// added, and withdrawn; package trade keeps what stands beside the person.
+// added, and withdrawn; package derive keeps what stands beside the person.
 func consent() *crm.Entity {
 	return &crm.Entity{ID: Consent, Name: "consent", Label: "Consent", Plural: "Consents", Home: crm.HomeRoot, Parent: "contact", Title: []string{"purpose", "channel"},
 		Fields: []*crm.Field{

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/crm/trade"
 )
 
 // A Conversion has a report show amounts of several currencies in one.
@@ -28,11 +28,11 @@ func (r *Report) Convert(schema *crm.Schema, currency, date string) error {
 		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: message}
 	}
 	if currency == Own {
-		if currency = trade.OwnCurrency(schema); currency == "" {
+		if currency = derive.OwnCurrency(schema); currency == "" {
 			return fail("currency", `no currency is set as the organisation's own; name one, or set it: tradepost field edit exchange_rate base --default EUR`)
 		}
 	}
-	if !trade.IsCurrency(currency) {
+	if !derive.IsCurrency(currency) {
 		return fail("currency", "a currency has three capital letters, such as EUR")
 	}
 	c := &Conversion{Currency: currency}

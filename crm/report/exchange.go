@@ -9,7 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
-	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // An Unrated tells of records that a report left out, as there is no rate for their amounts.
@@ -27,9 +27,9 @@ type conversion struct {
 	days    *dim     //
 	link    *column  // that leads to the day; nil: the record has it
 	linked  []uint32 // codes of days by row of the link's target
-	between []trade.Exchange
+	between []derive.Exchange
 	known   []int32 // by code of the day × currencies + code of the currency: index into factors, or one of those below
-	factors []trade.Factor
+	factors []derive.Factor
 	left    map[uint16]*Unrated
 
 	from  int      // of the block
@@ -46,7 +46,7 @@ const (
 )
 
 func (r *run) newConversion(def *Conversion) *conversion {
-	c := &conversion{Conversion: def, own: noCode, left: map[uint16]*Unrated{}, factors: make([]trade.Factor, asIs+1), codes: make([]uint32, block), at: make([]int32, block)}
+	c := &conversion{Conversion: def, own: noCode, left: map[uint16]*Unrated{}, factors: make([]derive.Factor, asIs+1), codes: make([]uint32, block), at: make([]int32, block)}
 	if code, ok := r.ts.codes[def.Currency]; ok {
 		c.own = code
 	}
@@ -69,16 +69,16 @@ func (r *run) newConversion(def *Conversion) *conversion {
 }
 
 // exchangeRates returns what the table of exchange rates says. It is kept until that changes.
-func (ts *Tables) exchangeRates(def *Conversion) *trade.Rates {
+func (ts *Tables) exchangeRates(def *Conversion) *derive.Rates {
 	t := ts.tables[def.rates[0].Entity.ID]
 	if known := t.rates.Load(); known != nil {
 		return known
 	}
 	of := func(i int) *column { return t.column(def.rates[i].Field, "") }
 	base, currency, from, rate := of(0), of(1), of(2), of(3)
-	rates := trade.NewRates(func(yield func(trade.ExchangeRate) bool) {
+	rates := derive.NewRates(func(yield func(derive.ExchangeRate) bool) {
 		for row, live := range t.live {
-			if live && !yield(trade.ExchangeRate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(), From: from.ints[row], Rate: rate.value(uint32(row))}) {
+			if live && !yield(derive.ExchangeRate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(), From: from.ints[row], Rate: rate.value(uint32(row))}) {
 				return
 			}
 		}
@@ -169,15 +169,15 @@ func (r *run) unrated() (out []Unrated) {
 type exchanged struct {
 	*conversion
 	term    *term
-	digits  int            // of the minor unit
-	scale   int            // of the result
-	factors []trade.Factor // by index of the conversion's, from the term's units to minor ones; zero: not worked out yet
-	up, by  int64          // to scale, from that of the term and from minor units
+	digits  int             // of the minor unit
+	scale   int             // of the result
+	factors []derive.Factor // by index of the conversion's, from the term's units to minor ones; zero: not worked out yet
+	up, by  int64           // to scale, from that of the term and from minor units
 }
 
 // exchange returns a term of x's amounts in the currency.
 func (c *conversion) exchange(x *term) *term {
-	digits := int(trade.MinorDigits(c.Currency))
+	digits := int(derive.MinorDigits(c.Currency))
 	scale := max(x.scale, digits)
 	return &term{scale: scale, v: make([]int64, block), wide: make([]bool, block),
 		exchanged: &exchanged{conversion: c, term: x, digits: digits, scale: scale, up: factor(scale - x.scale), by: factor(scale - digits)}}
@@ -225,28 +225,28 @@ func (x *exchanged) amount(n int64, at int32) (int64, bool) {
 }
 
 // factor returns the conversion's factor for the units of the term and the minor ones.
-func (x *exchanged) factor(at int32) trade.Factor {
+func (x *exchanged) factor(at int32) derive.Factor {
 	x.factors = extend(x.factors, int(at)+1)
-	if x.factors[at] == (trade.Factor{}) {
+	if x.factors[at] == (derive.Factor{}) {
 		x.factors[at] = shift(x.conversion.factors[at], x.digits-x.term.scale)
 	}
 	return x.factors[at]
 }
 
 // shift returns f × 10^digits, with a Den of 0 if that does not fit.
-func shift(f trade.Factor, digits int) trade.Factor {
+func shift(f derive.Factor, digits int) derive.Factor {
 	a, b := f.Num, f.Den
 	for b > 0 {
 		a, b = b, a%b
 	}
-	f = trade.Factor{Num: f.Num / a, Den: f.Den / a}
+	f = derive.Factor{Num: f.Num / a, Den: f.Den / a}
 	grow := &f.Num
 	if digits < 0 {
 		grow, digits = &f.Den, -digits
 	}
 	hi, lo := bits.Mul64(*grow, uint64(factor(digits)))
 	if *grow = lo; hi > 0 || lo == 0 {
-		return trade.Factor{Num: 1}
+		return derive.Factor{Num: 1}
 	}
 	return f
 }

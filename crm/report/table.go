@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // Tables are the columns of a schema's entities. Make new ones when the schema
@@ -36,7 +36,7 @@ type table struct {
 	alive   int
 	columns []*column
 
-	rates atomic.Pointer[trade.Rates] // of exchange rates what they say; nil until a report asks
+	rates atomic.Pointer[derive.Rates] // of exchange rates what they say; nil until a report asks
 }
 
 func (ts *Tables) table(e *crm.Entity) *table {

@@ -5,19 +5,19 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tradepost-crm/tradepost/access"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // Business is what the rules of the schema add to what the totals of sales documents
 // follow from.
-type Business struct{ trade.Business }
+type Business struct{ derive.Business }
 
 var _ crm.Business = Business{}
 
 // Derive gives new records their defaults and works out computed fields: before what
-// package trade derives those that this may follow from, and then those that follow from it.
+// package derive derives those that this may follow from, and then those that follow from it.
 func (b Business) Derive(d *crm.Draft) error {
 	rules := setOf(d.Schema())
 	known, err := rules.give(d, true, 0)

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
-	"github.com/tradepost-crm/tradepost/crm/trade"
 )
 
 // Check reports what keeps a rule from being in force under the schema. The error is a
@@ -99,7 +99,7 @@ func (c *compiled) checkGiven() error {
 	if f.Unique || f.Immut || f.Rule() == crm.Transition || f.Rule() == crm.Counter {
 		return invalid("field", "%s is unique, fixed, a counter or moves by steps: it cannot be computed", f.Name)
 	}
-	if trade.Follows(c.entity, f) {
+	if derive.Follows(c.entity, f) {
 		return invalid("field", "%s follows from other records already, as a total from its lines", f.Name)
 	}
 	for _, s := range c.expr.slots {
@@ -188,7 +188,7 @@ func checkTogether(d *crm.Draft, inForce map[string][]*compiled) error {
 			}
 		}
 		ordered, circular := inOrder(computed)
-		if i := slices.IndexFunc(ordered, func(c *compiled) bool { return c.late && trade.Counts(c.entity, c.field) }); circular == nil && i >= 0 {
+		if i := slices.IndexFunc(ordered, func(c *compiled) bool { return c.late && derive.Counts(c.entity, c.field) }); circular == nil && i >= 0 {
 			circular = ordered[i]
 		}
 		if c := circular; c != nil {

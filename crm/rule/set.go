@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // What of one entity may be in force: every edit of a record is judged by all of it.
@@ -96,7 +96,7 @@ func inOrder(rules []*compiled) (out []*compiled, circular *compiled) {
 // before it that does.
 func (c *compiled) followsTotals(before []*compiled) bool {
 	return slices.ContainsFunc(c.expr.own(), func(f crm.FieldID) bool {
-		return trade.Follows(c.entity, c.entity.FieldByID(f)) || slices.ContainsFunc(before, func(o *compiled) bool { return o.late && o.field.ID == f })
+		return derive.Follows(c.entity, c.entity.FieldByID(f)) || slices.ContainsFunc(before, func(o *compiled) bool { return o.late && o.field.ID == f })
 	})
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/trade"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // maxSteps bounds the search for an amount that comes to so many cents after a discount.
@@ -33,11 +33,11 @@ func (m *making) evenOut(ops []crm.Op) ([]crm.Op, error) {
 	}
 	cents, most := int64(0), int64((len(m.before)+2)*(m.lines+1)) // half a cent for each amount, tax and discount
 	for range maxSteps {
-		all := m.rounded(ops, crm.DecimalValue(cents, trade.MinorDigits(total.Currency()), total.Currency()))
-		comes, err := trade.TotalOf(m.v.Schema(), all)
+		all := m.rounded(ops, crm.DecimalValue(cents, derive.MinorDigits(total.Currency()), total.Currency()))
+		comes, err := derive.TotalOf(m.v.Schema(), all)
 		off, ok := crm.Add(want, negative(comes))
 		switch {
-		case err != nil, !ok, off.Scale() != trade.MinorDigits(total.Currency()), max(off.Int(), -off.Int()) > most:
+		case err != nil, !ok, off.Scale() != derive.MinorDigits(total.Currency()), max(off.Int(), -off.Int()) > most:
 			return ops, nil
 		case off.Int() == 0:
 			return all, nil

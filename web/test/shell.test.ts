@@ -86,7 +86,7 @@ test("the help is searched by the words in it", async ({ open }) => {
 });
 
 test("the fleet is shown before and after a plan", async ({ cluster, open }) => {
-  const wish = fileURLToPath(new URL("../../planfile/testdata/fleet.yaml", import.meta.url));
+  const wish = fileURLToPath(new URL("../../crm/fleet/planfile/testdata/fleet.yaml", import.meta.url));
   const saved = `${cluster.at("m1").token}.plan`; // goes with the cluster's directory
   await cluster.run("m1", "placement", "plan", wish, "--save", saved);
   const page = await open("m1");

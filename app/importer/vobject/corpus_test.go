@@ -1,0 +1,195 @@
+package vobject
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// corpus calls fn with each file of a public corpus whose name ends in ext.
+func corpus(t *testing.T, name, ext string, fn func(name string, content []byte)) {
+	t.Helper()
+	dir := filepath.Join("../../../../shared/data", name)
+	if _, err := os.Stat(dir); err != nil {
+		t.Skipf("the corpus %s is not beside the repository", name)
+	}
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ext) {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		rel, err := filepath.Rel(dir, path)
+		fn(filepath.ToSlash(rel), b)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func answers(t *testing.T, name string, into any) {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join("../../../../shared/data", name, "answers.json"))
+	if err == nil {
+		err = json.Unmarshal(b, into)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// itemsOf reads a file twice, as an import does.
+func itemsOf(t *testing.T, table Table, b []byte) []Item {
+	t.Helper()
+	var zones Zones
+	for {
+		r := NewReader(transform.NewReader(bytes.NewReader(b), unicode.BOMOverride(transform.Nop)), table, Options{Zones: zones})
+		var out []Item
+		for {
+			it, err := r.Next()
+			if errors.Is(err, io.EOF) {
+				break
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			out = append(out, it)
+		}
+		if zones != nil {
+			return out
+		}
+		zones = r.Zones()
+	}
+}
+
+// A tally counts what became of the items of a corpus.
+type tally map[string]int
+
+var varying = regexp.MustCompile(`"[^"]*"|[0-9]+`)
+
+func (n tally) add(it Item) {
+	switch {
+	case it.Err != nil:
+		n["refused: "+varying.ReplaceAllString(it.Err.Text, "…")]++
+	case it.Other != "":
+		n["left out: "+it.Other]++
+	default:
+		n["parsed"]++
+	}
+}
+
+func (n tally) log(t *testing.T) {
+	t.Helper()
+	for _, what := range slices.SortedFunc(maps.Keys(n), func(a, b string) int { return cmp.Or(n[b]-n[a], strings.Compare(a, b)) }) {
+		t.Logf("%4d %s", n[what], what)
+	}
+}
+
+// Every card of the corpus is read or refused with its line and the reason, and
+// what is read is what another program found in it.
+func TestCorpus_Cards(t *testing.T) {
+	var want struct {
+		Files map[string]struct {
+			Cards int
+			List  []struct{ Emails []string }
+		} `json:"per_file"`
+	}
+	n, files, emails := tally{}, 0, 0
+	corpus(t, "vcard", ".vcf", func(name string, content []byte) {
+		if files++; files == 1 {
+			answers(t, "vcard", &want)
+		}
+		cards := 0
+		for i, it := range itemsOf(t, Contacts, content) {
+			n.add(it)
+			if it.Other == "events" {
+				continue
+			}
+			cards++
+			list := want.Files[name].List
+			if it.Err != nil || it.Cells == nil || i >= len(list) || len(list[i].Emails) == 0 {
+				continue
+			}
+			email := Contacts.known(it.Cells)["email"]
+			if !slices.ContainsFunc(list[i].Emails, func(s string) bool { return email != "" && strings.Contains(s, email) }) {
+				t.Errorf("%s, card %d: the e-mail is %q, want one of %q", name, i+1, email, list[i].Emails)
+			}
+			emails++
+		}
+		if cards != want.Files[name].Cards {
+			t.Errorf("%s: %d cards, want %d", name, cards, want.Files[name].Cards)
+		}
+	})
+	t.Logf("%d files, %d e-mail addresses compared", files, emails)
+	n.log(t)
+	if n["parsed"] < 110 {
+		t.Errorf("only %d cards were parsed", n["parsed"])
+	}
+}
+
+func TestCorpus_Calendars(t *testing.T) {
+	type counts struct{ VEVENT, VTODO int }
+	type series struct{ UID, DTStart, TZ string }
+	var want struct {
+		Counts     map[string]counts   `json:"per_file_counts"`
+		Recurrence map[string][]series `json:"recurrence"`
+	}
+	n, files, starts := tally{}, 0, 0
+	corpus(t, "ical", ".ics", func(name string, content []byte) {
+		if files++; files == 1 {
+			answers(t, "ical", &want)
+		}
+		events, cancelled := 0, false
+		at := map[string][]string{} // by UID
+		for _, it := range itemsOf(t, Activities, content) {
+			n.add(it)
+			cancelled = cancelled || it.Other == "cancelled entries"
+			if it.Other != "free/busy times" {
+				events++
+			}
+			if it.Err == nil && it.Cells != nil {
+				known := Activities.known(it.Cells)
+				uid, _, _ := strings.Cut(known["external_id"], "/") // of the whole series
+				at[uid] = append(at[uid], known["at"])
+			}
+		}
+		if c := want.Counts[name]; events < c.VEVENT+c.VTODO {
+			t.Errorf("%s: %d entries, want %d events and %d tasks", name, events, c.VEVENT, c.VTODO)
+		}
+		for _, s := range want.Recurrence[name] {
+			loc, unknown := time.LoadLocation(s.TZ) // the other program takes a zone that the file defines for none
+			if unknown != nil || len(at[s.UID]) == 0 || cancelled {
+				continue
+			}
+			start, err := time.ParseInLocation("2006-01-02T15:04:05", strings.TrimSuffix(s.DTStart, "Z"), loc)
+			if err != nil { // a whole day
+				continue
+			}
+			if starts++; !slices.Contains(at[s.UID], start.UTC().Format(instantForm)) {
+				t.Errorf("%s: %s begins at %s, want %s %s", name, s.UID, at[s.UID], s.DTStart, s.TZ)
+			}
+		}
+	})
+	t.Logf("%d files, %d first times compared", files, starts)
+	n.log(t)
+	if n["parsed"] < 130 {
+		t.Errorf("only %d entries were parsed", n["parsed"])
+	}
+}

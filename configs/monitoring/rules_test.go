@@ -1,0 +1,132 @@
+package monitoring
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"gopkg.in/yaml.v3"
+)
+
+// A ruleCase is an entry of testdata/cases.yaml.
+type ruleCase struct {
+	Alert  string
+	At     int
+	Series []struct{ Name, Firing, Silent string }
+}
+
+func cases(t *testing.T) []ruleCase { return decode[[]ruleCase](read(t, "testdata/cases.yaml")) }
+
+func allRules() (list []Rule) {
+	for _, g := range Rules(Options{}).Groups {
+		list = append(list, g.Rules...)
+	}
+	return list
+}
+
+// ruleTests returns a file for promtool test rules.
+func ruleTests(t *testing.T, rules string, list []ruleCase) []byte {
+	var tests []object
+	for _, c := range list {
+		tests = append(tests, c.test(true), c.test(false))
+	}
+	b, err := yaml.Marshal(object{"rule_files": []string{rules}, "evaluation_interval": "1m", "tests": tests})
+	must(t, err)
+	return append([]byte("# For promtool test rules. Written from configs/monitoring/testdata/cases.yaml.\n"), b...)
+}
+
+func (c ruleCase) test(fires bool) object {
+	name, want := c.Alert+" is silent", 0
+	if fires {
+		name, want = c.Alert+" fires", 1
+	}
+	var input []object
+	for _, s := range c.Series {
+		metric, labels, _ := strings.Cut(strings.TrimSuffix(s.Name, "}"), "{")
+		if !strings.Contains(labels, "instance=") {
+			labels = strings.TrimSuffix(`instance="a",`+labels, ",")
+		}
+		values := s.Firing
+		if !fires {
+			values = cmp.Or(s.Silent, s.Firing)
+		}
+		input = append(input, object{"series": metric + `{job="tradepost",` + labels + "}", "values": values})
+	}
+	return object{"name": name, "interval": "1m", "input_series": input, "promql_expr_test": []object{{
+		"expr": fmt.Sprintf(`count(ALERTS{alertname=%q,alertstate="firing"}) or vector(0)`, c.Alert), "eval_time": fmt.Sprint(c.At, "m"), "exp_samples": []object{{"value": want}}}}}
+}
+
+func need(t *testing.T, program string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("end-to-end: needs Prometheus")
+	}
+	if _, err := exec.LookPath(program); err != nil {
+		t.Skipf("%s is not installed; Debian has it in the package prometheus", program)
+	}
+}
+
+func promtool(t *testing.T, stdin []byte, args ...string) {
+	t.Helper()
+	need(t, "promtool")
+	cmd := exec.CommandContext(t.Context(), "promtool", args...)
+	cmd.Stdin = bytes.NewReader(stdin)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("promtool %s %s: %v\n%s", args[0], args[1], err, out)
+	}
+}
+
+func TestRules_Complete(t *testing.T) {
+	untested := map[string]bool{}
+	for _, r := range allRules() {
+		if r.Alert == "" {
+			continue
+		}
+		a := r.Annotations
+		if untested[r.Alert] || a["summary"] == "" || a["impact"] == "" || a["description"] == "" || !slices.Contains([]string{"page", "ticket", "security"}, r.Labels["severity"]) {
+			t.Errorf("incomplete or there twice: %+v", r)
+		}
+		untested[r.Alert] = true
+	}
+	for _, c := range cases(t) {
+		delete(untested, c.Alert)
+	}
+	if len(untested) > 0 {
+		t.Errorf("testdata/cases.yaml lacks %v", untested)
+	}
+}
+
+func TestRules_Options(t *testing.T) {
+	text := string(Rules(Options{Job: "crm", Runbooks: "https://wiki.example/alerts"}).YAML())
+	if !strings.Contains(text, `up{job="crm"}`) || !strings.Contains(text, "https://wiki.example/alerts#nodedown") || strings.Contains(text, DefaultRunbooks) {
+		t.Error(text)
+	}
+}
+
+// Each case is given only the rules that its alert needs: with all of them at every step, as
+// configs/prometheus/alerts.test.yaml has it, promtool takes many times as long.
+func TestRules_Promtool(t *testing.T) {
+	t.Parallel()
+	promtool(t, nil, "check", "rules", "--lint-fatal", "../prometheus/alerts.yaml")
+	promtool(t, nil, "check", "config", "--syntax-only", "../prometheus/prometheus.yaml")
+	dir, args, all := t.TempDir(), []string{"test", "rules"}, allRules()
+	for i, c := range cases(t) {
+		var needed []Rule
+		for _, r := range slices.Backward(all) {
+			if r.Alert == c.Alert || r.Record != "" && slices.ContainsFunc(needed, func(n Rule) bool {
+				return strings.Contains(n.Expr, r.Record) && strings.Contains(n.Expr, r.Labels["slo"])
+			}) {
+				needed = slices.Insert(needed, 0, r)
+			}
+		}
+		name := filepath.Join(dir, fmt.Sprint(i, c.Alert))
+		rules := write(t, name+".yaml", RuleFile{[]Group{{"needed", needed}}}.YAML())
+		args = append(args, write(t, name+".test.yaml", ruleTests(t, rules, []ruleCase{c})))
+	}
+	promtool(t, nil, args...)
+}

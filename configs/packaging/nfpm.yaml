@@ -1,0 +1,25 @@
+# The deb and the rpm. `make packages` runs nfpm with this, from the root of the repository.
+name: tradepost
+version: ${PACKAGE_VERSION}
+version_schema: none
+arch: ${PACKAGE_ARCH}
+section: web
+maintainer: Tradepost maintainers
+homepage: https://github.com/tradepost-crm/tradepost
+description: |-
+  CRM with a node in every branch
+  One program that is master, branch replica, browser app and command line.
+depends: [systemd]
+recommends: [ca-certificates]
+suggests: [age]
+contents:
+  - {src: tradepost, dst: /usr/bin/tradepost, file_info: {mode: 0755}}
+  - {src: configs/packaging/tradepost.yaml, dst: /etc/tradepost/tradepost.yaml, type: config|noreplace}
+  - {src: configs/packaging/tradepost.service, dst: /usr/lib/systemd/system/tradepost.service}
+  - {src: configs/packaging/tradepost.sysusers, dst: /usr/lib/sysusers.d/tradepost.conf}
+  - {src: docs/*.md, dst: /usr/share/doc/tradepost/}
+umask: 0o022
+scripts:
+  postinstall: configs/packaging/scripts/postinstall
+  preremove: configs/packaging/scripts/preremove
+  postremove: configs/packaging/scripts/postremove

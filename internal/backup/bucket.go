@@ -1,0 +1,90 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/netip"
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/tradepost-crm/tradepost/internal/egress"
+)
+
+// A location is Settings.Target taken apart.
+type location struct {
+	name           string   // for messages and labels: the directory, or s3://bucket/prefix
+	endpoint       *url.URL // nil: it is a directory
+	bucket, prefix string
+	region         string
+}
+
+// parseLocation quotes no URL in its errors, because people put secrets there.
+func parseLocation(text string) (location, error) {
+	if filepath.IsAbs(text) {
+		return location{name: filepath.Clean(text)}, nil
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "s3" || u.Host == "" || u.User != nil {
+		return location{}, errors.New("name a directory by its absolute path, or a bucket as s3://bucket/prefix, without credentials")
+	}
+	q := u.Query()
+	for key := range q {
+		if key != "endpoint" && key != "region" {
+			return location{}, fmt.Errorf("there is no parameter %q, only endpoint and region", key)
+		}
+	}
+	at, err := url.Parse(cmp.Or(q.Get("endpoint"), "https://s3.amazonaws.com"))
+	if err != nil || at.Scheme != "https" && at.Scheme != "http" || at.Host == "" || at.User != nil || strings.Trim(at.Path, "/") != "" {
+		return location{}, errors.New("the endpoint is no address such as https://s3.example.com:9000")
+	}
+	prefix := strings.TrimLeft(strings.TrimRight(u.Path, "/")+"/", "/")
+	return location{name: strings.TrimRight("s3://"+u.Host+"/"+prefix, "/"), endpoint: at, bucket: u.Host, prefix: prefix, region: q.Get("region")}, nil
+}
+
+// A bucket keeps objects at an S3-compatible server.
+type bucket struct {
+	location
+	client *minio.Client
+}
+
+func openBucket(at location, credentialsFile string, allowed []netip.Prefix) (bucket, error) {
+	keys := credentials.NewEnvAWS()
+	if credentialsFile != "" {
+		keys = credentials.NewFileAWSCredentials(credentialsFile, "")
+	}
+	client, err := minio.New(at.endpoint.Host, &minio.Options{Creds: keys, Secure: at.endpoint.Scheme == "https", Region: at.region, Transport: egress.Transport(allowed), MaxRetries: 3})
+	return bucket{at, client}, err
+}
+
+func (b bucket) put(ctx context.Context, name string, r io.Reader, size int64) error {
+	// Buckets with object lock demand the MD5.
+	_, err := b.client.PutObject(ctx, b.bucket, b.prefix+name, r, size, minio.PutObjectOptions{SendContentMd5: true})
+	return err
+}
+
+func (b bucket) get(ctx context.Context, name string) (io.ReadCloser, error) {
+	r, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.bucket, b.prefix+name, minio.GetObjectOptions{})
+	if minio.ToErrorResponse(err).Code == "NoSuchKey" {
+		return nil, fs.ErrNotExist
+	}
+	return r, err
+}
+
+func (b bucket) list(ctx context.Context) (names []string, err error) {
+	for o := range b.client.ListObjects(ctx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix}) {
+		names, err = append(names, strings.TrimPrefix(o.Key, b.prefix)), cmp.Or(err, o.Err)
+	}
+	return names, cmp.Or(err, ctx.Err())
+}
+
+func (b bucket) remove(ctx context.Context, name string) error {
+	return b.client.RemoveObject(ctx, b.bucket, b.prefix+name, minio.RemoveObjectOptions{})
+}

@@ -1,0 +1,91 @@
+package demo
+
+import (
+	"log/slog"
+	"math"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/probe"
+	"github.com/tradepost-crm/tradepost/server"
+)
+
+// The nodes find by themselves what the simulator was given.
+func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		const bandwidth = 250_000
+		ctx := t.Context()
+		c, err := New(ctx, Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true, Bandwidth: bandwidth, ProbeEvery: probe.DefaultEvery}, server.Env{Logger: slog.New(slog.DiscardHandler)})
+		check(err)
+		defer func() { check(c.Close()) }()
+		desk := c.Desk(c.Branches()[0])
+		defer desk.Close()
+		api, err := desk.To(c.Branches()[0])
+		check(err)
+		branch, err := c.Branches()[0].Node()
+		check(err)
+		<-time.After(90 * time.Second)
+
+		links, err := api.WanLinks(ctx)
+		check(err)
+		if len(links.Items) != 9 || links.Partial {
+			t.Errorf("four nodes know of their lines to three masters: %+v", links)
+		}
+		for _, l := range links.Items {
+			want := millis(wan.World().RTT(l.From, l.To))
+			if l.From == "Tokyo" && (math.Abs(l.Min-want) > 1 || l.Loss > 0 || math.Abs(l.Throughput/bandwidth-1) > 0.2) {
+				t.Errorf("%+v, want %v ms", l, want)
+			}
+		}
+		families, err := branch.Registry().Gather()
+		check(err)
+		series := map[string]int{}
+		for _, f := range families {
+			series[f.GetName()] = len(f.Metric)
+		}
+		for _, name := range []string{"rtt_seconds", "jitter_seconds", "loss_ratio", "probe_age_seconds", "throughput_bytes_per_second"} {
+			if n := series["tradepost_wan_"+name]; n < 3 {
+				t.Errorf("wan_%s has %d series for three lines", name, n)
+			}
+		}
+
+		before := bytesOf(c.links(), "Tokyo")
+		check(branch.ProbeWAN(ctx))
+		spent := bytesOf(c.links(), "Tokyo") - before
+		if t.Logf("a round takes %d bytes", spent); spent > 30_000 {
+			t.Error("that is more than docs/wan.md says")
+		}
+
+		check(c.Cut("tokyo"))
+		down, err := api.ProbeWan(ctx, false)
+		check(err)
+		if len(down) != 3 || down[0].Loss != 1 || down[0].Error == "" {
+			t.Errorf("cut off: %+v", down)
+		}
+		table, err := api.WanMatrix(ctx)
+		check(err)
+		if d, _ := table.Matrix().Between("tokyo", "Amsterdam"); !table.Partial || d < 200*time.Millisecond {
+			t.Errorf("cut off, the branch knows %+v", table)
+		}
+		check(c.Heal(""))
+	})
+}
+
+func bytesOf(links []api.WanLink, city string) (n int64) {
+	for _, l := range links {
+		if strings.EqualFold(l.A, city) || strings.EqualFold(l.B, city) {
+			n += l.Bytes
+		}
+	}
+	return n
+}

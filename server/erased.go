@@ -1,0 +1,154 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Every node keeps a list of the persons who were erased, beside its records: a backup from before
+// has them still, and a restore erases them again. A line is "entity:id" and tells nobody's name.
+
+const erasedName = "erased"
+
+func readErased(s Settings) ([]string, error) {
+	b, err := os.ReadFile(s.path(erasedName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return strings.Fields(string(b)), nil
+}
+
+// noteErased adds persons to the list.
+func (n *Node) noteErased(persons []string) error {
+	n.noting.Lock()
+	defer n.noting.Unlock()
+	noted, err := readErased(n.set)
+	if err != nil {
+		return err
+	}
+	all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(noted), persons...))))
+	if len(all) == len(noted) {
+		return nil
+	}
+	return writeFile(n.set.path(erasedName), []byte(strings.Join(all, "\n")+"\n"), 0o600)
+}
+
+// againTime bounds how long a master alone takes to begin.
+const againTime = time.Minute
+
+// eraseAgain erases those on the list of the node in s.Dir from the restored files in dir, and
+// returns how many were there. A master that nobody can reach decides it, so that nobody is served
+// what was erased.
+func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env Env) (again int, err error) {
+	persons, err := readErased(s)
+	if err != nil || len(persons) == 0 {
+		return 0, err
+	}
+	err = isolated(ctx, s, id, dir, env, func(m *master.Master) error {
+		for _, who := range persons {
+			edits, err := erasing(ctx, m, who, env)
+			if err != nil {
+				return err
+			}
+			for _, req := range edits {
+				if _, err := m.Commit(ctx, req); err != nil {
+					return err
+				}
+			}
+			again += min(1, len(edits))
+		}
+		return nil
+	})
+	return again, err
+}
+
+// isolated runs the restored files in dir as the master of s.Dir, without any network, and calls use
+// once it leads.
+func isolated(ctx context.Context, s Settings, id Identity, dir string, env Env, use func(*master.Master) error) (err error) {
+	ca, cert, err := credentials(s, id, env)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m, err := master.Open(master.Config{
+		Dir: dir, Node: cert, CA: ca, LogStore: s.RaftLog,
+		SyncAddress: advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: advertised(s.Advertise.Raft, s.Listen.Raft),
+		Listen: func(string) (net.Listener, error) { return &deaf{closed: make(chan struct{})}, nil },
+		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },
+		Now:    env.Now, Rand: env.Rand, // it logs nothing: what goes wrong is returned
+	})
+	if err != nil {
+		return err
+	}
+	ran := make(chan error, 1)
+	go func() { ran <- m.Run(ctx) }()
+	defer func() {
+		cancel()
+		err = errors.Join(err, <-ran, m.Close())
+	}()
+	if err := awaitReady(ctx, m); err != nil {
+		return err
+	}
+	return use(m)
+}
+
+func awaitReady(ctx context.Context, m *master.Master) error {
+	ctx, cancel := context.WithTimeout(ctx, againTime)
+	defer cancel()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for !m.Leading() || m.Ready() != nil {
+		select {
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), m.Ready())
+		case <-tick.C:
+		}
+	}
+	return nil
+}
+
+// erasing returns the edits that erase a person, none if that is done.
+func erasing(ctx context.Context, m *master.Master, who string, env Env) (edits []crm.Request, err error) {
+	now := env.Now()
+	_, err = m.Read(ctx, crm.Demand{Level: crm.Leader}, func(rd *store.Reader) error {
+		all := recordsIn(rd)
+		rules, _, err := privacy.Rules(all)
+		if err != nil {
+			return err
+		}
+		edits, err = privacy.Again(all, who, privacy.Holds(rules), now, rd.Token, func() crm.RecordID { return crm.NewRecordID(now, env.Rand) })
+		return err
+	})
+	return edits, err
+}
+
+// A deaf listener hears nobody.
+type deaf struct {
+	once   sync.Once
+	closed chan struct{}
+}
+
+func (d *deaf) Accept() (net.Conn, error) {
+	<-d.closed
+	return nil, net.ErrClosed
+}
+
+func (d *deaf) Close() error {
+	d.once.Do(func() { close(d.closed) })
+	return nil
+}
+
+func (d *deaf) Addr() net.Addr { return &net.TCPAddr{} }

@@ -1,0 +1,150 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Gossip has a ring of keys of its own. The master that leads makes a new key once a month, and at
+// once when a node was removed; nodes fetch it as they do those of sealed fields. A replica has them
+// in memory only, and begins with the key that it was given when it joined.
+//
+// A key takes three steps, by its age: every node knows it, every node seals with it, and then the
+// one before is dropped. Each step takes longer than nodes need to hear of it.
+const (
+	gossipKeyLife  = 30 * 24 * time.Hour
+	gossipKeyKnown = 2 * time.Minute // until it is in force
+	gossipKeyGrace = 3 * time.Minute // from then on until the one before is dropped
+)
+
+func (n *Node) watchGossipKey() {
+	n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "gossip_key_age_seconds", Help: "How long the key of gossip is in force. A new one comes once a month; 0: it is that with which the node joined."}, func() float64 {
+		if since := n.gossipKeySince(); !since.IsZero() {
+			return n.env.Now().Sub(since).Seconds()
+		}
+		return 0
+	}))
+}
+
+// gossipKeySince returns from when on the key is in force that gossip is sealed with; zero if the
+// node was given none since it joined.
+func (n *Node) gossipKeySince() time.Time {
+	if x := n.talk.Ring().Current(n.env.Now()); x != nil {
+		return time.UnixMilli(x.From).UTC()
+	}
+	return time.Time{}
+}
+
+// giveGossipKeys answers a node that asks for them after those of sealed fields.
+func (n *Node) giveGossipKeys(c net.Conn, whole bool) error {
+	err := n.talk.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
+		if whole {
+			return r
+		}
+		return r.Restrict(0, []crm.TerritoryID{crm.Shared})
+	})
+	if errors.Is(err, io.EOF) {
+		return nil // it does not ask
+	}
+	return err
+}
+
+// useGossipKeys has gossip go by the keys as they are now.
+func (n *Node) useGossipKeys() error {
+	if n.joinedWith == nil {
+		return nil // it does not gossip
+	}
+	keys := gossipKeys(n.talk.Ring(), n.joinedWith, n.env.Now())
+	if n.master != nil {
+		return n.master.UseGossipKeys(keys...)
+	}
+	return n.gossip.UseKeys(keys...)
+}
+
+// gossipKeys returns the keys that a node knows, that with which it seals first.
+func gossipKeys(r *fieldcrypt.Ring, joinedWith []byte, now time.Time) (keys [][]byte) {
+	current := r.Current(now)
+	for _, x := range r.Roots() {
+		_, key, ok := r.FileKey(x.ID, now)
+		switch {
+		case ok && x == current:
+			keys = slices.Insert(keys, 0, key[:])
+		case ok:
+			keys = append(keys, key[:])
+		}
+	}
+	if current == nil {
+		return slices.Insert(keys, 0, joinedWith)
+	}
+	if now.Sub(time.UnixMilli(current.From)) < gossipKeyGrace {
+		keys = append(keys, joinedWith)
+	}
+	return keys
+}
+
+// tendGossipKeys has the master that leads make a new key when it is time, and drop old ones.
+func (n *Node) tendGossipKeys(ctx context.Context) error {
+	if !n.master.Status().Leads || n.master.Ready() != nil {
+		return nil
+	}
+	now := n.env.Now()
+	due, err := n.gossipKeyDue(ctx, now)
+	if err != nil {
+		return err
+	}
+	if !due {
+		return n.talk.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Retire(now.Add(-gossipKeyGrace)), nil })
+	}
+	n.log().Info("gossip gets a new key")
+	return n.talk.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Grow(n.env.Rand, now.Add(gossipKeyKnown)) })
+}
+
+func (n *Node) gossipKeyDue(ctx context.Context, now time.Time) (bool, error) {
+	roots := n.talk.Ring().Roots()
+	if len(roots) == 0 {
+		return true, nil
+	}
+	switch newest := time.UnixMilli(roots[len(roots)-1].From); {
+	case newest.After(now):
+		return false, nil // one at a time
+	case now.Sub(newest) > gossipKeyLife:
+		return true, nil
+	default:
+		return n.removedSince(ctx, newest.Add(-gossipKeyKnown))
+	}
+}
+
+// removedSince reports whether a node was removed from the cluster since a time.
+func (n *Node) removedSince(ctx context.Context, since time.Time) (removed bool, err error) {
+	err = n.look(ctx, func(rd *store.Reader) error {
+		removed = false
+		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
+			if err != nil {
+				return err
+			}
+			if c := rec.Cell(crm.NodeStatus); c != nil && c.Value.Str() == "removed" && c.Stamp.HLC.Time().After(since) {
+				removed = true
+			}
+		}
+		return nil
+	})
+	return removed, err
+}
+
+func openGossipKeys(s Settings, master bool, now func() time.Time) (*keyring.Keeper, error) {
+	if master {
+		return openMasterKeys(s.Dir, "gossip.ring", now)
+	}
+	return keyring.Open(keyring.Config{Now: now})
+}

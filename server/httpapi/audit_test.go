@@ -1,0 +1,154 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+)
+
+// idIn is the id of the record that an edit has made.
+func idIn(t *testing.T, answer string) string {
+	t.Helper()
+	var made api.Written
+	must(t, json.Unmarshal([]byte(answer), &made))
+	var rec struct{ ID string }
+	must(t, json.Unmarshal(made.Record, &rec))
+	return rec.ID
+}
+
+// Who may look after others reads what they saw and did, once each, and nobody else does.
+func TestAudit(t *testing.T) {
+	d := newDoor(t)
+	d.log = openAudit(t, t.TempDir())
+	d.open(t)
+	for _, role := range []string{"manager", "auditor", "data_protection"} {
+		d.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
+	}
+	v := d.guest()
+	v.enter(t, "ana")
+	account := idIn(t, v.want(t, "POST", "/api/v1/account", `{"name":"Acme"}`, 201, ""))
+	v.want(t, "GET", "/api/v1/account/"+account, "", 200, "Acme")
+	v.want(t, "GET", "/api/v1/session", "", 200, "")
+	v.want(t, "DELETE", "/api/v1/product/"+account, "", 404, "")
+	v.want(t, "GET", "/api/v1/export?entity=contact", "", 200, "")
+	must(t, d.log.Write(audit.Entry{Time: d.clock(), Actor: "system", Action: "test"})) // what was added is on the disk
+
+	for who, want := range map[string]int{"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200, "customer:" + account: 403, "connector:erp": 404} {
+		if !strings.Contains(who, ":") {
+			who += "@example.com"
+		}
+		for _, path := range []string{"/api/v1/audit", "/api/v1/audit/verify", "/api/v1/audit/export"} {
+			status, answer := d.ask(who, "GET", path, "")
+			if want == 200 && path != "/api/v1/audit" { // this node cannot verify, and a token is no fresh proof
+				want := map[string]string{"/api/v1/audit/verify": "not_found", "/api/v1/audit/export": "step_up_required"}[path]
+				if !strings.Contains(answer, want) {
+					t.Errorf("%s %s: %s", who, path, answer)
+				}
+			} else if status != want && !(who == "connector:erp" && status >= 400) {
+				t.Errorf("%s %s: %d %s", who, path, status, answer)
+			}
+		}
+	}
+	deeds := func(query string) (out api.Deeds) {
+		t.Helper()
+		must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/audit?"+query, "", 200)), &out))
+		return out
+	}
+	var got []string
+	for _, x := range deeds("actor=ana@example.com&until=" + d.clock().Add(time.Hour).Format(time.RFC3339)).Items {
+		line := x.Kind + " " + x.Action + " " + x.Entity + " " + x.Outcome
+		for _, r := range x.Records {
+			line += " " + r.Title
+		}
+		got = append(got, line)
+	}
+	slices.Reverse(got)
+	want := []string{"session session  ", "edit account.create account  Acme", "look open account  Acme", "edit delete product not_found", "export export contact "}
+	if len(got) < len(want) || !slices.Equal(got[:4], want[:4]) || !slices.Contains(got, want[4]) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	seen := deeds("kind=look&action=open&record=" + account) // who has read here that she has seen it has seen it, too
+	if len(seen.Items) != 1 || seen.Items[0].Actor != "ana@example.com" {
+		t.Errorf("who has seen it: %+v", seen)
+	}
+	first := deeds("limit=2")
+	if second := deeds(fmt.Sprintf("limit=2&before=%d", first.Next)); len(first.Items) != 2 || second.Items[0].Number >= first.Items[1].Number {
+		t.Errorf("pages: %+v, %+v", first, second)
+	}
+	v.enter(t, "rui")
+	if lines := strings.Split(strings.TrimSpace(v.want(t, "GET", "/api/v1/audit/export?kind=edit", "", 200, "account.create")), "\n"); len(lines) < 2 || !strings.HasPrefix(lines[0], `{"time":`) {
+		t.Errorf("exported: %q", lines)
+	}
+	for query, item := range map[string]string{"record=7": "record", "since=yesterday": "since", "limit=0": "limit", "who=ana": "who"} {
+		if _, answer := d.ask("rui@example.com", "GET", "/api/v1/audit?"+query, ""); !strings.Contains(answer, `"item":"`+item+`"`) {
+			t.Errorf("%s: %s", query, answer)
+		}
+	}
+}
+
+// It is said which right lets somebody do something with a record, and which does not.
+func TestExplainRights(t *testing.T) {
+	d := newDoor(t)
+	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"team":"north"}`, 200)
+	d.do(t, "system", "POST", "/api/v1/user", `{"name":"Tom","email":"tom@example.com","roles":["sales"],"site":"lisbon","team":"north"}`, 201)
+	account := func(body string) string { return idIn(t, d.do(t, "system", "POST", "/api/v1/account", body, 201)) }
+	for name, c := range map[string]struct {
+		user, record string
+		want         string // why he may, or may not, read, edit, delete and reveal
+	}{
+		"his own":            {d.ana, account(`{"name":"A","owner":"` + d.ana + `"}`), "own own own none"},
+		"of nobody":          {d.ana, account(`{"name":"B","territory":"lis"}`), "territory beyond beyond none"},
+		"an administrator's": {d.rui, account(`{"name":"C"}`), "all all all all"},
+	} {
+		var got access.Explanation
+		must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/user/"+c.user+"/rights?entity=account&record="+c.record, "", 200)), &got))
+		why := map[string]string{}
+		for _, r := range got.Reasons {
+			if why[r.Action] = r.Why; r.May == (r.Why == "none" || r.Why == "beyond") {
+				t.Errorf("%s: %+v", name, r)
+			}
+		}
+		if text := why["read"] + " " + why["edit"] + " " + why["delete"] + " " + why["reveal"]; text != c.want {
+			t.Errorf("%s: %s, want %s", name, text, c.want)
+		}
+		if c.user == d.ana && !slices.Equal(got.Fixed, []string{"credit_limit", "service_level"}) {
+			t.Errorf("%s: fixed %q", name, got.Fixed)
+		}
+	}
+}
+
+func TestSignIns(t *testing.T) {
+	d := newDoor(t)
+	v := d.guest()
+	v.enter(t, "ana")
+	d.do(t, "system", "POST", "/api/v1/user/"+d.rui+"/invitation", `{}`, 201)
+	var got api.Items[api.SignIn]
+	must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/sign-ins", "", 200)), &got))
+	by := map[string]api.SignIn{}
+	for _, in := range got.Items {
+		by[in.User] = in
+	}
+	if ana, rui := by[d.ana], by[d.rui]; !ana.Now || ana.Seen == nil || !slices.Equal(ana.Ways, []string{"password"}) || ana.Invited != nil || rui.Now || rui.Invited == nil {
+		t.Errorf("got %+v", by)
+	}
+}
+
+// What of an administrator's work is somebody's stands in his session.
+func TestSession_May(t *testing.T) {
+	d := newDoor(t)
+	for name, want := range map[string]string{"ana": "", "rui": `"may":["administer","audit","approve","erase"]`} {
+		v := d.guest()
+		v.enter(t, name)
+		if answer := v.want(t, "GET", "/api/v1/session", "", 200, want); want == "" && strings.Contains(answer, `"may"`) {
+			t.Errorf("%s: %s", name, answer)
+		}
+	}
+
+}

@@ -1,0 +1,73 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+)
+
+// Who needs more in an emergency asks, somebody else approves, and it is seen who did what then.
+func TestEmergency(t *testing.T) {
+	m := newRightsSite(t)
+	dir := t.TempDir()
+	m.server.cfg.Audit, m.server.now, m.now = openAudit(t, dir), time.Now, time.Now()
+	m.server.cfg.App = app.New(app.Config{Node: m.desk, Audit: m.server.cfg.Audit})
+	for _, role := range []string{"service", "manager", "auditor"} {
+		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
+	}
+	m.do(t, "system", "POST", "/api/v1/invoice", `{}`, 422)
+	service, manager := "service@example.com", "manager@example.com"
+	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
+	ask := func(who, body string, status int) string {
+		t.Helper()
+		answer := m.do(t, who, "POST", "/api/v1/emergencies", body, status)
+		var w struct{ Record struct{ ID string } }
+		must(t, json.Unmarshal([]byte(answer), &w))
+		return w.Record.ID
+	}
+	ask(service, `{"role":"sales","reason":"x","minutes":90}`, 400)
+	ask(service, `{"role":"king","reason":"x"}`, 400)
+	ask(service, `{"role":"sales"}`, 422)
+	id := ask(service, `{"role":"sales","reason":"Nobody of sales is here","ticket":"T-7"}`, 201)
+	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
+	m.do(t, service, "POST", "/api/v1/emergencies/"+id+"/approve", "", 403)
+	m.do(t, service, "PATCH", "/api/v1/emergency/"+id, `{"approved_by":"manager@example.com"}`, 403)
+	m.do(t, service, "POST", "/api/v1/mutations", `{"ops":[{"op":"create","entity":"emergency","fields":{"user":"service@example.com","role":"sales","reason":"x","until":"`+time.Now().Add(time.Minute).UTC().Format(time.RFC3339)+`","alone":true}}]}`, 403)
+	m.do(t, manager, "POST", "/api/v1/emergencies/"+id+"/approve", "", 200)
+
+	r := httptest.NewRequest("GET", "/api/v1/opportunity", nil)
+	r.Header.Set("Authorization", "Bearer "+service)
+	w := httptest.NewRecorder()
+	m.server.ServeHTTP(w, r)
+	if w.Code != 200 || !strings.HasPrefix(w.Header().Get("Tradepost-Emergency"), "sales; until=") {
+		t.Errorf("in the emergency: %d %v", w.Code, w.Header())
+	}
+	must(t, m.server.cfg.Audit.Close())
+	marked := 0
+	for f, err := range audit.Read(dir, audit.Query{Actor: service}) {
+		must(t, err)
+		if strings.HasPrefix(f.Reason, "emergency "+id) {
+			marked++
+		}
+	}
+	if marked != 1 {
+		t.Errorf("%d looks are marked", marked)
+	}
+	m.server.cfg.Audit, m.server.cfg.App = nil, app.New(app.Config{Node: m.desk})
+	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention", "", 200); !strings.Contains(answer, `"code":"emergency"`) || !strings.Contains(answer, "approved by manager@example.com: Nobody of sales is here") {
+		t.Errorf("to be looked at: %s", answer)
+	}
+	m.do(t, service, "POST", "/api/v1/emergencies/"+id+"/end", "", 200)
+	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
+
+	m.hold() // as a branch that hears from no master
+	ask(service, `{"role":"admin","reason":"The line is down"}`, 403)
+	ask(service, `{"role":"sales","reason":"The line is down"}`, 201)
+	m.do(t, service, "GET", "/api/v1/opportunity", "", 200)
+}

@@ -1,0 +1,49 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// The app knows of the labels of the stock by a list that is made by hand: web/scripts/stock.mjs says how.
+func TestSchema_EveryLabelIsInTheApp(t *testing.T) {
+	list, err := os.ReadFile("../../web/src/ui/stock.ts")
+	must(t, err)
+	type labelled struct{ Label, Value string }
+	var schema struct {
+		Entities []struct {
+			Label, Plural string
+			Shown         struct{ Page []labelled }
+			Fields        []struct {
+				Label   string
+				Options []labelled
+			}
+		}
+	}
+	must(t, json.Unmarshal([]byte(newRightsSite(t).do(t, "system", "GET", "/api/v1/schema", "", 200)), &schema))
+	ids := map[string]bool{}
+	for _, e := range schema.Entities {
+		ids["label/"+e.Label], ids["label/"+e.Plural] = true, true
+		for _, section := range e.Shown.Page {
+			ids["label/"+section.Label] = true
+		}
+		for _, f := range e.Fields {
+			ids["label/"+f.Label] = true
+			for _, o := range f.Options {
+				ids["choice/"+cmp.Or(o.Label, o.Value)] = true
+			}
+		}
+	}
+	for id := range ids {
+		if !strings.Contains(string(list), strconv.Quote(id)) {
+			t.Errorf("%s is in no language but English", id)
+		}
+	}
+	if len(ids) < 400 {
+		t.Errorf("the schema has only %d labels", len(ids))
+	}
+}

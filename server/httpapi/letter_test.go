@@ -1,0 +1,53 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+// posted lets the door's node send mail.
+func (d *door) posted(t *testing.T) *smtpsink.Sink {
+	sink := smtpsink.New(t, nil, false, nil)
+	d.server.cfg.Mail = &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	d.server.cfg.Address, d.server.cfg.Company.Name = "https://lisbon.example.com", "Acme"
+	return sink
+}
+
+var secretIn = regexp.MustCompile(`https://lisbon\.example\.com/\S+#\w+=(\w+)\n`)
+
+// A user who was invited by mail gets in by the link in his letter, which nobody else is shown.
+func TestInvite_ByMail(t *testing.T) {
+	d := newDoor(t)
+	invite := func(want int) string {
+		return d.do(t, "system", "POST", "/api/v1/user/"+d.ana+"/invitation", `{"mail":true}`, want)
+	}
+	if answer := invite(503); !strings.Contains(answer, `"mail_unavailable"`) {
+		t.Errorf("without settings: %s", answer)
+	}
+	sink := d.posted(t)
+	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"locale":"sk-SK"}`, 200)
+	var in api.Invitation
+	must(t, json.Unmarshal([]byte(invite(201)), &in))
+	l := sink.Next(t)
+	if in.Path != "" || in.SentTo != "ana@example.com" || l.To != "ana@example.com" || !strings.Contains(l.Subject, "Acme") || !strings.HasPrefix(l.Text, "Dobrý deň, ana") {
+		t.Errorf("answer %+v, letter %+v", in, l)
+	}
+	secret := secretIn.FindStringSubmatch(l.Text)
+	if secret == nil {
+		t.Fatalf("no link in %q", l.Text)
+	}
+	d.guest().want(t, "POST", "/api/v1/session", fmt.Sprintf(`{"invitation":%q,"password":"ladder quartz violin"}`, secret[1]), 201, "ana@example.com")
+
+	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"email":"nobody@example.com"}`, 200)
+	if answer := invite(502); !strings.Contains(answer, "no such person") {
+		t.Errorf("the server knows nobody: %s", answer)
+	}
+}

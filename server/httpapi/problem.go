@@ -1,0 +1,163 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
+	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/internal/egress"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+)
+
+// The codes this package adds to those of package crm.
+const (
+	CodeMethod    crm.Code = "method_not_allowed"     // the path exists, the method does not fit it
+	CodeMediaType crm.Code = "unsupported_media_type" // a body that is not application/json
+)
+
+// statuses is the one table of codes and HTTP statuses. A code that is not in
+// it is internal.
+var statuses = map[crm.Code]int{
+	crm.CodeInvalid:           http.StatusBadRequest,
+	crm.CodeUnknownEntity:     http.StatusNotFound,
+	crm.CodeUnknownField:      http.StatusBadRequest,
+	crm.CodeRequired:          http.StatusUnprocessableEntity,
+	crm.CodeNotFound:          http.StatusNotFound,
+	crm.CodeExists:            http.StatusConflict,
+	crm.CodeDuplicateKey:      http.StatusConflict,
+	crm.CodeResembles:         http.StatusConflict,
+	crm.CodeDeleted:           http.StatusGone,
+	crm.CodeErased:            http.StatusGone,
+	crm.CodeTransition:        http.StatusConflict,
+	crm.CodeApproval:          http.StatusConflict,
+	crm.CodeRule:              http.StatusUnprocessableEntity,
+	rollout.CodeEdited:        http.StatusConflict,
+	rollout.CodeStale:         http.StatusConflict,
+	rollout.CodeUnsafe:        http.StatusConflict,
+	rollout.CodeBusy:          http.StatusConflict,
+	crm.CodeGuard:             http.StatusConflict,
+	crm.CodeDependsOn:         http.StatusConflict,
+	crm.CodeTerritory:         http.StatusForbidden,
+	crm.CodeConflict:          http.StatusConflict,
+	crm.CodeReadOnly:          http.StatusBadRequest,
+	crm.CodeRetired:           http.StatusConflict,
+	crm.CodeTooLarge:          http.StatusRequestEntityTooLarge,
+	crm.CodeInternal:          http.StatusInternalServerError,
+	crm.CodeUnavailable:       http.StatusServiceUnavailable,
+	crm.CodeTimeout:           http.StatusGatewayTimeout,
+	crm.CodeUnauthorized:      http.StatusUnauthorized,
+	crm.CodeForbidden:         http.StatusForbidden,
+	crm.CodeCorrupt:           http.StatusInternalServerError,
+	crm.CodeFormat:            http.StatusInternalServerError,
+	crm.CodeLocked:            http.StatusServiceUnavailable,
+	crm.CodeDiskFull:          http.StatusInsufficientStorage,
+	crm.CodeUnsynced:          http.StatusInternalServerError,
+	crm.CodeNoLeader:          http.StatusServiceUnavailable,
+	crm.CodeFenced:            http.StatusServiceUnavailable,
+	crm.CodeFrozen:            http.StatusServiceUnavailable,
+	crm.CodeRemoved:           http.StatusForbidden,
+	crm.CodeWithheld:          http.StatusGone,
+	crm.CodePoison:            http.StatusUnprocessableEntity,
+	crm.CodeStale:             http.StatusServiceUnavailable,
+	crm.CodeTampered:          http.StatusConflict,
+	crm.CodeLeaseOver:         http.StatusServiceUnavailable,
+	crm.CodeLeaseLocked:       http.StatusServiceUnavailable,
+	audit.CodeUnavailable:     http.StatusServiceUnavailable,
+	api.CodeNotServing:        http.StatusServiceUnavailable,
+	api.CodeRestarting:        http.StatusServiceUnavailable,
+	app.CodeStepUp:            http.StatusForbidden,
+	CodeTooMuch:               http.StatusTooManyRequests,
+	fieldcrypt.CodeNoKeys:     http.StatusServiceUnavailable,
+	fieldcrypt.CodeForgotten:  http.StatusGone,
+	fieldcrypt.CodeForeign:    http.StatusConflict,
+	CodeMethod:                http.StatusMethodNotAllowed,
+	CodeMediaType:             http.StatusUnsupportedMediaType,
+	identity.CodeSecondFactor: http.StatusUnauthorized,
+	CodeLoad:                  http.StatusTooManyRequests,
+	identity.CodeSecondProof:  http.StatusForbidden,
+	identity.CodeTooMany:      http.StatusTooManyRequests,
+	importer.CodeFileType:     http.StatusUnsupportedMediaType,
+	egress.CodeRefused:        http.StatusBadGateway,
+	mail.CodeRefused:          http.StatusBadGateway,
+	backup.CodeTarget:         http.StatusServiceUnavailable,
+	mail.CodeUnavailable:      http.StatusServiceUnavailable,
+	"site_has_replica":        http.StatusConflict, // package master's, which is not imported for a word
+}
+
+// retryAfter holds, in seconds, the codes that a later try may cure by itself.
+var retryAfter = map[crm.Code]string{
+	crm.CodeUnavailable:  "2",
+	crm.CodeNoLeader:     "2",
+	crm.CodeStale:        "1",
+	api.CodeRestarting:   "1",
+	crm.CodeLocked:       "5",
+	crm.CodeLeaseOver:    "60",
+	crm.CodeLeaseLocked:  "60",
+	identity.CodeTooMany: "15",
+}
+
+// problemOf returns the answer to err. What is internal is not told: the log has it.
+func problemOf(err error) api.Problem {
+	e := app.ErrorOf(err)
+	status, ok := statuses[e.Code]
+	if !ok {
+		status = http.StatusInternalServerError
+	}
+	p := api.Problem{Type: "/docs/errors#" + string(e.Code), Title: title(e.Code), Status: status,
+		Detail: e.Message, Code: e.Code, Op: e.Op, Item: e.Item}
+	if e.Code == crm.CodeInternal {
+		p.Detail, p.Op, p.Item = "a fault of this node; its log tells more under the request id", "", ""
+	}
+	if r, ok := errors.AsType[*app.Rejection](err); ok {
+		p.Outcome = outcomeText(&r.Outcome)
+	}
+	return p
+}
+
+func title(code crm.Code) string {
+	s := strings.ReplaceAll(string(code), "_", " ")
+	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// fail writes the problem of err and logs what is this node's fault.
+func (s *Server) fail(w *recorder, r *http.Request, err error) {
+	p := problemOf(err)
+	w.status, w.look.entry.Outcome = 0, string(p.Code)
+	p.RequestID = w.Header().Get(api.HeaderRequestID)
+	if p.Status == http.StatusInternalServerError {
+		s.log.ErrorContext(r.Context(), "request failed", slog.String("request_id", p.RequestID), slog.String("method", r.Method),
+			slog.String("path", r.URL.Path), slog.Any("error", err))
+	}
+	if p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden {
+		s.metrics.denied.WithLabelValues(string(p.Code)).Inc()
+	}
+	h := w.Header()
+	for _, name := range []string{"Etag", "Location", "Content-Length"} {
+		h.Del(name)
+	}
+	h.Set("Content-Type", "application/problem+json")
+	h.Set("Cache-Control", "no-store")
+	if after := retryAfter[p.Code]; after != "" {
+		h.Set("Retry-After", after)
+	}
+	if p.Status == http.StatusUnauthorized {
+		h.Set("WWW-Authenticate", `Bearer realm="tradepost"`)
+	}
+	body, err := json.Marshal(p)
+	if err != nil {
+		panic("httpapi: a problem does not encode: " + err.Error())
+	}
+	w.WriteHeader(p.Status)
+	w.Write(append(body, '\n'))
+}

@@ -1,0 +1,126 @@
+package httpapi
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/mail"
+	"github.com/tradepost-crm/tradepost/test/smtpsink"
+)
+
+// A report leaves once for each day, from one node, also if that was away; one that did not leave is tried again.
+func TestSchedule(t *testing.T) {
+	sink := smtpsink.New(t, nil, false, nil)
+	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	s := newSite(t, func(c *Config) { c.Self, c.Mail, c.Address = 7, sender, "https://lisbon.example.com" })
+	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
+	for _, wrong := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
+		fields := api.Fields{"report": report, "every": "day", "to": "ana@example.com"}
+		for name, value := range wrong {
+			fields[name] = value
+		}
+		if _, err := s.client.Create(t.Context(), "report_schedule", fields, 0); crm.CodeOf(err) != crm.CodeInvalid && crm.CodeOf(err) != crm.CodeRequired {
+			t.Errorf("%v: %v", wrong, err)
+		}
+	}
+	s.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": 7})
+	look := func(after time.Duration, want int) {
+		t.Helper()
+		s.mu.Lock()
+		s.now = s.now.Add(after)
+		s.mu.Unlock()
+		must(t, s.server.mailDue(t.Context(), map[crm.RecordID]time.Time{}))
+		for range want {
+			if l := sink.Next(t); l.Subject != "Accounts" || len(l.Files) != 1 || !strings.Contains(l.Text, "https://lisbon.example.com/app/reports/"+report) {
+				t.Errorf("the letter is %+v", l)
+			}
+		}
+		if more := sink.Waiting(); more > 0 {
+			t.Errorf("%d letters too many", more)
+		}
+	}
+	look(0, 0) // nine o'clock was before there was a schedule
+	look(24*time.Hour, 2)
+	look(time.Minute, 0)
+	look(5*24*time.Hour, 2)
+	s.server.cfg.Self = 8
+	look(24*time.Hour, 0)
+	s.server.cfg.Self, sender.Server = 7, "127.0.0.1:1"
+	look(0, 0)
+	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
+	must(t, err)
+	if page.Items[0].Text("trouble") == "" {
+		t.Error("nobody is told that the report did not leave")
+	}
+	sender.Server = sink.Addr
+	look(0, 2)
+}
+
+// newMailSite has the admins Ana and Rui. Tomorrow lets a day pass, and sends what is due.
+func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subjects []string, err error)) {
+	sink := smtpsink.New(t, nil, false, nil)
+	m = newRightsSite(t)
+	m.server.cfg.Self = 7
+	m.server.cfg.Mail = &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	for _, name := range []string{"ana", "rui"} {
+		users = append(users, m.make(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
+	}
+	return m, users, func() (subjects []string, err error) {
+		m.mu.Lock()
+		m.now = m.now.Add(24 * time.Hour)
+		m.mu.Unlock()
+		err = m.server.mailDue(t.Context(), map[crm.RecordID]time.Time{})
+		for sink.Waiting() > 0 {
+			subjects = append(subjects, sink.Next(t).Subject)
+		}
+		slices.Sort(subjects)
+		return subjects, err
+	}
+}
+
+const daily = `{%q:%q,"every":"day","to":"rui@example.com","format":"csv","node":7}`
+
+// A report whose author has left is not sent, and keeps nobody else's back.
+func TestSchedule_AuthorHasLeft(t *testing.T) {
+	m, users, tomorrow := newMailSite(t)
+	for _, name := range []string{"ana", "rui"} {
+		email := name + "@example.com"
+		m.make(t, email, "report_schedule", daily, "report", m.make(t, email, "saved_report", `{"name":%q,"entity":"account","measure":"count"}`, name))
+	}
+	m.do(t, "system", "PATCH", "/api/v1/user/"+users[0], `{"active":false}`, 200)
+	if got, err := tomorrow(); !slices.Equal(got, []string{"rui"}) {
+		t.Errorf("the letters are %q (%v), want only Rui's", got, err)
+	}
+}
+
+// Who changes what somebody else has sent does not get to see what only that one may.
+func TestSchedule_ChangedByAnother(t *testing.T) {
+	const ana, rui = "ana@example.com", "rui@example.com"
+	m, _, tomorrow := newMailSite(t)
+	report := m.make(t, rui, "saved_report", `{"name":"Accounts","entity":"account","measure":"count","shared":true}`)
+	revenue := m.make(t, rui, "saved_report", `{"name":"Revenue","entity":"account","measure":"sum(annual_revenue)","shared":true}`)
+	m.make(t, ana, "report_schedule", daily, "report", report)
+	var board string
+	for _, name := range []string{"Early", "Late"} {
+		board = m.make(t, rui, "dashboard", `{"name":%q,"shared":true}`, name)
+		m.make(t, rui, "dashboard_card", `{"dashboard":%q,"report":%q}`, board, report)
+		m.make(t, ana, "report_schedule", daily, "dashboard", board)
+	}
+	look := func(want ...string) {
+		t.Helper()
+		if got, err := tomorrow(); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("the letters are %q (%v), want %q", got, err, want)
+		}
+	}
+	look("Accounts", "Early", "Late")
+	m.make(t, rui, "dashboard_card", `{"dashboard":%q,"report":%q}`, board, revenue)
+	look("Accounts", "Early")
+	m.do(t, rui, "PATCH", "/api/v1/saved_report/"+report, `{"measure":"count, sum(annual_revenue)"}`, 200)
+	look()
+}

@@ -1,0 +1,45 @@
+package httpapi
+
+import (
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/tracing"
+)
+
+// slowRequest is how long a request may take before it is traced though it is not sampled.
+const slowRequest = time.Second
+
+// beginSpan returns the request with its span. Probes, scrapes and the files of the app have none.
+func (s *Server) beginSpan(rt route, r *http.Request) (*http.Request, *tracing.Request) {
+	if s.cfg.Tracer == nil || !strings.HasPrefix(rt.path, "/api/") {
+		return r, nil
+	}
+	ctx, span := s.cfg.Tracer.Begin(r.Context(), rt.method+" "+rt.under+rt.path, r.Header.Get("Traceparent"))
+	return r.WithContext(ctx), span
+}
+
+// nameSpan tells the client the trace of its request, where a browser's developer tools and
+// OpenTelemetry's instrumentation of pages look for it.
+func (w *recorder) nameSpan() {
+	if w.span != nil {
+		w.Header().Add("Server-Timing", `traceparent;desc="`+w.span.Traceparent()+`"`)
+	}
+}
+
+// endSpan returns the id of the request's trace, "" if there will be none.
+func (s *Server) endSpan(rt route, w *recorder, r *http.Request, took time.Duration) string {
+	if w.span == nil {
+		return ""
+	}
+	slow := took >= slowRequest && !strings.HasPrefix(w.Header().Get("Content-Type"), "text/event-stream")
+	attrs := []slog.Attr{slog.String("http.request.method", rt.method), slog.String("http.route", rt.under+rt.path),
+		slog.Int("http.response.status_code", w.status), slog.String("request_id", w.Header().Get(api.HeaderRequestID))}
+	if slow {
+		s.log.LogAttrs(r.Context(), slog.LevelInfo, "a request was slow", append(attrs, slog.Duration("took", took))...)
+	}
+	return w.span.End(slow, w.status >= http.StatusInternalServerError, attrs...)
+}

@@ -1,0 +1,309 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+var accountRows = api.ImportSpec{Entity: "account"}
+
+// importCSV runs an import until it is no longer active.
+func importCSV(t *testing.T, j *jobs.Jobs, spec api.ImportSpec, content string) api.Job {
+	t.Helper()
+	job, err := j.Upload(t.Context(), "file.csv", "test", strings.NewReader(content))
+	must(t, err)
+	_, err = j.Start(t.Context(), job.ID, "test", spec, false)
+	must(t, err)
+	job, err = j.Get(t.Context(), job.ID, time.Minute)
+	must(t, err)
+	return job
+}
+
+// finished waits for the end of a job, also of a pending one.
+func finished(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
+	t.Helper()
+	eventually(t, func() (err error) {
+		if job, err = j.Get(t.Context(), id, 0); err == nil && job.State.Unfinished() {
+			err = fmt.Errorf("job %d is %s", id, job.State)
+		}
+		return err
+	})
+	return job
+}
+
+// wantJob checks the state and counts of a job, and its file of failed rows, each as "line code".
+func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts api.Counts, failed ...string) {
+	t.Helper()
+	job.Counts.Alike = 0
+	if job.State != state || job.Counts != counts {
+		t.Errorf("job %d is %s with %+v (error %+v), want %s with %+v", job.ID, job.State, job.Counts, job.Error, state, counts)
+	}
+	_, rows, err := j.Wrong(job.ID, 0, 1000)
+	must(t, err)
+	var got []string
+	for _, row := range rows {
+		got = append(got, fmt.Sprint(row.Line, " ", row.Code))
+	}
+	if !slices.Equal(got, failed) {
+		t.Errorf("job %d: failed rows %+v, want %q", job.ID, rows, failed)
+	}
+}
+
+// accountNames returns the names of the accounts whose external_id has the prefix, by external_id.
+func (r *running) accountNames(t *testing.T, prefix string) map[string]string {
+	t.Helper()
+	out := map[string]string{}
+	_, err := r.bare().Read(t.Context(), crm.Demand{Level: crm.Leader}, func(rd *store.Reader) error {
+		e := rd.Schema().Entity("account")
+		for rec, err := range rd.Scan(e) {
+			if err != nil {
+				return err
+			}
+			if key := rec.Value(e.Field("external_id").ID).Str(); strings.HasPrefix(key, prefix) {
+				out[key] = rec.Value(e.Field("name").ID).Str()
+			}
+		}
+		return nil
+	})
+	must(t, err)
+	return out
+}
+
+// createAtHQ gives an external_id to an account of a territory that the branch does not hold.
+func createAtHQ(t *testing.T, master *running, key string) {
+	t.Helper()
+	eventually(t, master.bare().Ready)
+	_, err := master.api.Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(httpapi.MaxWait))
+	must(t, err)
+}
+
+// importAtHQ is createAtHQ by an import, so that the account has the id that the branch would give it.
+func importAtHQ(t *testing.T, master *running, key string) {
+	t.Helper()
+	wantJob(t, master.jobs, importCSV(t, master.jobs, accountRows, "external_id,name\n"+key+",Held "+key+"\n"), api.JobDone, api.Counts{Created: 1})
+}
+
+// takeKey has the master reject the branch's next import of the key.
+func takeKey(t *testing.T, master, branch *running, key string) {
+	t.Helper()
+	importAtHQ(t, master, key)
+	_, err := branch.bare().Read(t.Context(), crm.Demand{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	must(t, err)
+}
+
+// numberedAccounts returns rows of external_id and name, and the names by external_id.
+func numberedAccounts(prefix string, n int) (string, map[string]string) {
+	rows, names := "external_id,name\n", map[string]string{}
+	for i := range n {
+		key := fmt.Sprint(prefix, i)
+		names[key] = "Firm " + key
+		rows += key + "," + names[key] + "\n"
+	}
+	return rows, names
+}
+
+func waitConnected(t *testing.T, branch *running, want bool) {
+	t.Helper()
+	eventually(t, func() error {
+		f, err := branch.bare().Read(t.Context(), crm.Demand{}, func(*store.Reader) error { return nil })
+		if err == nil && f.Connected != want {
+			err = fmt.Errorf("connected: %t", f.Connected)
+		}
+		return err
+	})
+}
+
+// An offline branch reports its rows as pending. After a restart, and once it is online, only the
+// rows that the master rejects have failed.
+func TestImport_OfflineThenOnline(t *testing.T) {
+	master, branch := newPair(t)
+	ctx := t.Context()
+	eventually(t, branch.keys.Sealing) // a file that is uploaded earlier does not survive a restart
+	takeKey(t, master, branch, "A40")
+	createAtHQ(t, master, "C2")
+	wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, "external_id,name\nC0,Old\nC1,Older\nC3,Oldest\n"), api.JobDone, api.Counts{Created: 3})
+	master.stop()
+	waitConnected(t, branch, false)
+
+	rows, want := numberedAccounts("A", 150)
+	accounts := importCSV(t, branch.jobs, accountRows, rows+"A7,Renamed\nA40,Firm A40\n")
+	wantJob(t, branch.jobs, accounts, api.JobPending, api.Counts{Created: 150, Updated: 1, Unchanged: 1, Pending: 152})
+	contacts := importCSV(t, branch.jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name,account\nP1,Berg,A1\nP2,Dahl,A40\nP3,Lund,A120\n")
+	wantJob(t, branch.jobs, contacts, api.JobPending, api.Counts{Created: 3, Pending: 3})
+	parked := importCSV(t, branch.jobs, accountRows, "external_id,name\nB0,Birch\nB1,Beech\nB2,Box\n")
+	page, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `external_id.startsWith("C")`, Sort: "external_id"})
+	must(t, err)
+	changes := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"},
+		fmt.Sprintf("id,external_id,name\n%s,C0,Imported\n%s,C1,Imported too\n%s,C2,Cedar\n", page.Items[0].ID, page.Items[1].ID, page.Items[2].ID))
+	if err := branch.jobs.Remove(accounts.ID); err == nil {
+		t.Error("a pending job was removed")
+	}
+	branch.stop()
+
+	master = run(t, master.set)
+	createAtHQ(t, master, "D")
+	importAtHQ(t, master, "B1")
+	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(httpapi.MaxWait))
+	must(t, err)
+	branch = run(t, branch.set)
+	j := branch.jobs
+
+	wantJob(t, j, finished(t, j, accounts.ID), api.JobDone, api.Counts{Created: 149, Updated: 1, Failed: 2}, "42 already_exists", "153 already_exists")
+	wantJob(t, j, finished(t, j, contacts.ID), api.JobDone, api.Counts{Created: 2, Failed: 1}, "3 not_found")
+	wantJob(t, j, finished(t, j, parked.ID), api.JobDone, api.Counts{Created: 2, Failed: 1}, "3 already_exists")
+	wantJob(t, j, finished(t, j, changes.ID), api.JobDone, api.Counts{Updated: 1, Failed: 2}, "2 conflict", "4 duplicate_key")
+	want["A7"], want["A40"], want["D"] = "Renamed", "Held A40", "Held D"
+	want["B0"], want["B1"], want["B2"] = "Birch", "Held B1", "Box"
+	want["C0"], want["C1"], want["C2"], want["C3"] = "Edited meanwhile", "Imported too", "Held C2", "Oldest"
+	got := master.accountNames(t, "")
+	delete(got, "")
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+
+	for _, c := range []struct {
+		id   int
+		want api.ImportUndone
+	}{{contacts.ID, api.ImportUndone{Deleted: 2}}, {accounts.ID, api.ImportUndone{Deleted: 149, Restored: 1}}} {
+		_, err = j.Undo(c.id, "test")
+		must(t, err)
+		if job := finished(t, j, c.id); job.State != api.JobUndone || *job.Undo != c.want {
+			t.Errorf("undo of job %d: %s %+v %+v, want %+v", c.id, job.State, *job.Undo, job.Left, c.want)
+		}
+	}
+}
+
+// A lockstep node learns each outcome before Commit returns, as a branch near its master may.
+type lockstep struct {
+	importer.Node
+	before func(crm.Request) error
+}
+
+func (n lockstep) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	if n.before != nil {
+		if err := n.before(req); err != nil {
+			return crm.Receipt{}, err
+		}
+	}
+	receipt, err := n.Node.Commit(ctx, req)
+	if err == nil {
+		_, err = n.Await(ctx, receipt.Seq)
+	}
+	return receipt, err
+}
+
+// lockstepJobs runs another job service on the branch. before, unless nil, is called before each commit.
+func lockstepJobs(t *testing.T, branch *running, before func(crm.Request) error) *jobs.Jobs {
+	t.Helper()
+	cfg := branch.jobsConfig()
+	cfg.Dir, cfg.Node = t.TempDir(), lockstep{cfg.Node, before}
+	j, err := jobs.Open(cfg)
+	must(t, err)
+	var running sync.WaitGroup
+	running.Go(func() { j.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	return j
+}
+
+func TestImport_Online(t *testing.T) {
+	master, branch := newPair(t)
+	wantNames := func(t *testing.T, prefix string, want map[string]string) {
+		t.Helper()
+		if diff := cmp.Diff(want, master.accountNames(t, prefix)); diff != "" {
+			t.Error(diff)
+		}
+	}
+	t.Run("BadRowFailsAloneAtTheMaster", func(t *testing.T) {
+		rows := "external_id,code,name\n"
+		for i := range 150 {
+			rows += fmt.Sprintf("K%d,K-%[1]d,Bolt\n", i)
+		}
+		job := importCSV(t, master.jobs, api.ImportSpec{Entity: "product"}, strings.Replace(rows, "K-40,", "K-7,", 1))
+		wantJob(t, master.jobs, job, api.JobDone, api.Counts{Created: 149, Failed: 1}, "42 duplicate_key")
+	})
+	t.Run("ConnectedBranchWaitsForOutcomes", func(t *testing.T) {
+		takeKey(t, master, branch, "E40")
+		rows, want := numberedAccounts("E", 150)
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, rows), api.JobDone, api.Counts{Created: 149, Failed: 1}, "42 already_exists")
+		want["E40"] = "Held E40"
+		wantNames(t, "E", want)
+	})
+	t.Run("LaterRowWinsOverRetriedRow", func(t *testing.T) {
+		takeKey(t, master, branch, "F1")
+		j := lockstepJobs(t, branch, nil)
+		job := importCSV(t, j, accountRows, "external_id,name\nF0,First\nF1,Taken\nF0,Second\n")
+		wantJob(t, j, job, api.JobDone, api.Counts{Created: 1, Updated: 1, Failed: 1}, "3 already_exists")
+		wantNames(t, "F", map[string]string{"F0": "Second", "F1": "Held F1"})
+	})
+	t.Run("ChildOfRetriedRow", func(t *testing.T) {
+		takeKey(t, master, branch, "G1")
+		j := lockstepJobs(t, branch, nil)
+		job := importCSV(t, j, accountRows, "external_id,name,parent\nG0,Gum,\nG1,Taken,\nG2,Ginkgo,G0\nG3,Guava,G1\n")
+		wantJob(t, j, job, api.JobDone, api.Counts{Created: 2, Failed: 2}, "3 already_exists", "5 not_found")
+		wantNames(t, "G", map[string]string{"G0": "Gum", "G1": "Held G1", "G2": "Ginkgo"})
+	})
+	t.Run("RejectedLink", func(t *testing.T) {
+		createAtHQ(t, master, "H1")
+		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
+		job := importCSV(t, branch.jobs, spec, "external_id,last_name,firm\nQ0,Berg,H0\nQ1,Dahl,H1\nQ2,Lund,H2\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
+		wantNames(t, "H", map[string]string{"H0": "H0", "H1": "Held H1", "H2": "H2"})
+	})
+	t.Run("RowStoredWithoutItsKey", func(t *testing.T) {
+		createAtHQ(t, master, "L1")
+		job := importCSV(t, branch.jobs, accountRows, "external_id,name\nL0,Larch\nL1,Linden\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Partial: 1}, "3 duplicate_key")
+		createAtHQ(t, master, "L2")
+		takeKey(t, master, branch, "L3")
+		job = importCSV(t, branch.jobs, accountRows, "external_id,name\nL2,Lime\nL3,Laurel\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 1, Partial: 1, Failed: 1}, "2 duplicate_key", "3 already_exists")
+	})
+	t.Run("InterruptedRetry", func(t *testing.T) {
+		takeKey(t, master, branch, "I2")
+		var commits atomic.Int32
+		j := lockstepJobs(t, branch, func(crm.Request) error {
+			if commits.Add(1) == 6 {
+				return errors.New("interrupted")
+			}
+			return nil
+		})
+		rows, want := numberedAccounts("I", 10)
+		job := importCSV(t, j, accountRows, rows)
+		wantJob(t, j, job, api.JobStopped, api.Counts{Created: 10, Pending: 10})
+		_, err := j.Resume(job.ID, "test")
+		must(t, err)
+		wantJob(t, j, finished(t, j, job.ID), api.JobDone, api.Counts{Created: 9, Failed: 1}, "4 already_exists")
+		want["I2"] = "Held I2"
+		wantNames(t, "I", want)
+	})
+	t.Run("UndoCountsWhatTheMasterTook", func(t *testing.T) {
+		importCSV(t, branch.jobs, accountRows, "external_id,name\nJ0,Juniper\nJ1,Jarrah\n")
+		page, _, err := branch.api.Page(t.Context(), "account", client.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
+		must(t, err)
+		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
+		createAtHQ(t, master, "J0")
+		_, err = branch.jobs.Undo(job.ID, "test")
+		must(t, err)
+		if job = finished(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndone{Restored: 1, Left: 1}) || len(job.Left) != 1 {
+			t.Errorf("%s %+v %+v", job.State, *job.Undo, job.Left)
+		}
+		wantNames(t, "J", map[string]string{"J0": "Held J0", "J1": "Jarrah", "J2": "Juniper"})
+	})
+}

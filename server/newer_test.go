@@ -1,0 +1,45 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A backup does not replace records that go on where it ends, unless these cannot
+// be trusted.
+func TestNoNewer(t *testing.T) { inVirtualTime(t, testNoNewer) }
+
+func testNoNewer(t *testing.T) {
+	s, backup := newStopped(t)
+	must(t, NoNewer(s, backup))
+	m := run(t, s)
+	eventually(t, func() error {
+		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
+		return err
+	})
+	later, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.writeBackup(t.Context(), w) })
+	must(t, err)
+	must(t, m.Master().Announce(t.Context(), later))
+	m.stop()
+	err = NoNewer(s, backup)
+	if crm.CodeOf(err) != CodeNewerHere || !strings.Contains(err.Error(), "`tradepost operator raft recover` keeps them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", later.Rev)) {
+		t.Errorf("newer records: %v", err)
+	}
+	must(t, os.WriteFile(s.path("distrusted"), nil, 0o600))
+	if err := NoNewer(s, backup); err != nil {
+		t.Errorf("newer records that are distrusted: %v", err)
+	}
+	must(t, os.Remove(s.path("distrusted")))
+	_, err = Restore(t.Context(), s, backup, quiet)
+	must(t, err)
+	if err := NoNewer(s, backup); crm.CodeOf(err) != CodeNewerHere || !strings.Contains(err.Error(), "`tradepost serve` runs it") {
+		t.Errorf("it was restored from there: %v", err)
+	}
+}

@@ -1,0 +1,2 @@
+// Package repo tests the repository itself: the layers of its packages and its documentation.
+package repo
