@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // CodeDistrusted is the code of a master that will not start because it once
@@ -135,7 +136,7 @@ func writeDistrust(dir string, at time.Time, reason error) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
 
 // refuseDistrusted refuses files that were noted as not to be used.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // To install a file of decided records takes two steps that no disk does at
@@ -36,15 +38,7 @@ func noteInstall(dir string, at position) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
 // notedInstall returns what noteInstall noted, zero if nothing is under way. A

@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // A renewableLog is a log store whose files can be written anew without the entries that were
@@ -189,5 +191,5 @@ func rewriteBolt(path string) error {
 	if err := os.Rename(next, path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -279,7 +280,7 @@ func (s *seeder) install(path string, want [sha256.Size]byte) error {
 		return err
 	}
 	s.log.Info("the records are here", "raft_index", at.index)
-	return syncDir(s.dir)
+	return atomicfile.SyncDir(s.dir)
 }
 
 func sumFile(path string) (sum [sha256.Size]byte, err error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
@@ -51,7 +52,7 @@ func (n *Node) apiConfig() httpapi.Config {
 
 func (n *Node) jobsConfig() jobs.Config {
 	return jobs.Config{Dir: n.set.data("jobs"), Node: n.app.Trusted(app.Job), Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
-		Replace: func(path string, b []byte) error { return writeFile(path, b, 0o600) }}
+		Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 }
 
 func (n *Node) authenticate(header string) (string, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/backup"
 	"github.com/tradepost-crm/tradepost/master"
@@ -102,7 +103,7 @@ func copyIdentity(from, to string) error {
 			continue
 		}
 		if err == nil {
-			err = writeFile(filepath.Join(to, name), b, 0o600)
+			err = atomicfile.Write(filepath.Join(to, name), b, 0o600)
 		}
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
@@ -61,19 +62,11 @@ func makeDir(dir string) error {
 		return err
 	}
 	for _, d := range parents {
-		if err := syncDir(d); err != nil {
+		if err := atomicfile.SyncDir(d); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // writeIdentity writes node.json last and durably: its presence says that all
@@ -84,29 +77,7 @@ func writeIdentity(dir string, id Identity) error {
 	if err != nil {
 		return err
 	}
-	return writeFile(filepath.Join(dir, "node.json"), append(b, '\n'), 0o600)
-}
-
-// writeFile replaces a file whole: temporary file, fsync, rename, fsync of the
-// directory.
-func writeFile(path string, b []byte, mode fs.FileMode) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			os.Remove(f.Name())
-		}
-	}()
-	_, werr := f.Write(b)
-	if err := errors.Join(werr, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
+	return atomicfile.Write(filepath.Join(dir, "node.json"), append(b, '\n'), 0o600)
 }
 
 // ReadIdentity reads a directory's node.json.
@@ -169,7 +140,7 @@ func newAdminToken(dir string, env Env) (string, error) {
 	if err := tokens.Add("admin", "admin", token, env.Now()); err != nil {
 		return "", err
 	}
-	return token, writeFile(filepath.Join(dir, "admin.token"), []byte(token+"\n"), 0o600)
+	return token, atomicfile.Write(filepath.Join(dir, "admin.token"), []byte(token+"\n"), 0o600)
 }
 
 func newGossipKey() []byte {

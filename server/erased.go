@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -42,7 +43,7 @@ func (n *Node) noteErased(persons []string) error {
 	if len(all) == len(noted) {
 		return nil
 	}
-	return writeFile(n.set.path(erasedName), []byte(strings.Join(all, "\n")+"\n"), 0o600)
+	return atomicfile.Write(n.set.path(erasedName), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }
 
 // againTime bounds how long a master alone takes to begin.

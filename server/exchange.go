@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
@@ -51,13 +52,13 @@ func (x *exchange) decide(s Settings, env Env) error {
 	if err != nil {
 		return err
 	}
-	if err := writeFile(s.path(makingDir, noteName), note, 0o600); err != nil {
+	if err := atomicfile.Write(s.path(makingDir, noteName), note, 0o600); err != nil {
 		return err
 	}
-	if err := errors.Join(belong(s, makingDir), syncDir(s.path(makingDir, "raft"))); err != nil {
+	if err := errors.Join(belong(s, makingDir), atomicfile.SyncDir(s.path(makingDir, "raft"))); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(s.path(makingDir), s.path(madeDir)), syncDir(s.Dir))
+	return errors.Join(os.Rename(s.path(makingDir), s.path(madeDir)), atomicfile.SyncDir(s.Dir))
 }
 
 func exists(path string) bool {
@@ -86,10 +87,10 @@ func (x *exchange) steps(s Settings) (steps []func() error) {
 		}
 		put(s.path(madeDir, name), s.path(name))
 	}
-	step(func() error { return errors.Join(syncDir(s.path(x.Aside)), syncDir(s.Dir)) })
+	step(func() error { return errors.Join(atomicfile.SyncDir(s.path(x.Aside)), atomicfile.SyncDir(s.Dir)) })
 	step(func() error { return begun(s) })
 	step(func() error { return os.Rename(s.path(madeDir), s.path(makingDir)) })
-	step(func() error { return errors.Join(os.RemoveAll(s.path(makingDir)), syncDir(s.Dir)) })
+	step(func() error { return errors.Join(os.RemoveAll(s.path(makingDir)), atomicfile.SyncDir(s.Dir)) })
 	return steps
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
@@ -79,7 +80,7 @@ func writeFirst(dir string, id Identity, env Env) error {
 	if err := auth.WriteNode(dir, n); err != nil {
 		return err
 	}
-	if err := writeFile(dir+"/gossip.key", newGossipKey(), 0o600); err != nil {
+	if err := atomicfile.Write(dir+"/gossip.key", newGossipKey(), 0o600); err != nil {
 		return err
 	}
 	_, err = newAdminToken(dir, env)

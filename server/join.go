@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
@@ -115,7 +116,7 @@ func writeJoined(s Settings, role auth.Role, got *syncproto.Joined, n *auth.Node
 		return Identity{}, fmt.Errorf("join: %w", err)
 	}
 	if len(got.GossipKey) > 0 {
-		if err := writeFile(filepath.Join(dir, "gossip.key"), got.GossipKey, 0o600); err != nil {
+		if err := atomicfile.Write(filepath.Join(dir, "gossip.key"), got.GossipKey, 0o600); err != nil {
 			return Identity{}, fmt.Errorf("join: %w", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
@@ -270,7 +271,7 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 const sealRing = "keyring"
 
 func openMasterKeys(dir, name string, now func() time.Time) (*keyring.Keeper, error) {
-	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, Replace: func(path string, b []byte) error { return writeFile(path, b, 0o600) }}
+	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 	var err error
 	if c.Wrapper, err = keyring.LoadWrapper(dir, os.Getenv("CREDENTIALS_DIRECTORY"), c.Replace); err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
@@ -210,7 +211,7 @@ func (l *lease) refuse(by crm.NodeID, now time.Time, why error) {
 func (l *lease) note(now time.Time) {
 	b, err := json.Marshal(leaseFile{l.text, l.held.Age.Milliseconds(), now.UTC().Round(0)})
 	if err == nil {
-		err = writeFile(l.path, append(b, '\n'), 0o600)
+		err = atomicfile.Write(l.path, append(b, '\n'), 0o600)
 	}
 	if err != nil {
 		l.log.Warn("the lease is not on the disk", "error", err)

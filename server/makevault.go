@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
@@ -60,7 +61,7 @@ func MakeVault(ctx context.Context, s Settings, env Env) (err error) {
 			return fmt.Errorf("the vault is made, but %s is still outside of it; do the same again: %w", name, err)
 		}
 	}
-	return syncDir(s.Dir)
+	return atomicfile.SyncDir(s.Dir)
 }
 
 // fillVault makes a vault with copies of the files.
@@ -83,7 +84,7 @@ func fillVault(ctx context.Context, s Settings, id Identity, names []string, env
 			return nil, errors.Join(fmt.Errorf("the vault was not made, and the node is as it was: %w", err), m.Drop())
 		}
 	}
-	if err := syncDir(m.Path); err != nil {
+	if err := atomicfile.SyncDir(m.Path); err != nil {
 		return nil, errors.Join(err, m.Drop())
 	}
 	v, err := m.Lock(lock, key)
@@ -119,7 +120,7 @@ func duplicate(from, to string) error {
 		}
 		target := filepath.Join(to, below)
 		if d.IsDir() {
-			return errors.Join(os.Mkdir(target, 0o700), syncDir(filepath.Dir(target)))
+			return errors.Join(os.Mkdir(target, 0o700), atomicfile.SyncDir(filepath.Dir(target)))
 		}
 		in, err := os.Open(path)
 		if err != nil {
@@ -131,7 +132,7 @@ func duplicate(from, to string) error {
 			return err
 		}
 		_, err = io.Copy(out, in)
-		return errors.Join(err, out.Sync(), out.Close(), syncDir(filepath.Dir(target)))
+		return errors.Join(err, out.Sync(), out.Close(), atomicfile.SyncDir(filepath.Dir(target)))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/meter"
@@ -49,12 +50,12 @@ func HoldUpgrade(dir string, on bool) error {
 	}
 	path := filepath.Join(dir, master.HoldFile)
 	if on {
-		return writeFile(path, nil, 0o644)
+		return atomicfile.Write(path, nil, 0o644)
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return syncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
 
 // RotateGossipKey makes a new key now, which then takes the same steps as the monthly one.

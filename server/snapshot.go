@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/master"
 )
 
@@ -57,7 +58,7 @@ func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (
 	if err := os.Rename(f.Name(), path); err != nil {
 		return b, dirError(op, path, "%v", err)
 	}
-	return b, syncDir(filepath.Dir(path))
+	return b, atomicfile.SyncDir(filepath.Dir(path))
 }
 
 // VerifyBackup reads a backup file whole; see [master.VerifyBackup].

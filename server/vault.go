@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
@@ -28,7 +29,7 @@ const (
 	vaultTell = time.Minute
 )
 
-func replaceFile(path string, b []byte) error { return writeFile(path, b, 0o600) }
+func replaceFile(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }
 
 // newLock returns the lock of that turn that a node's vault gets now, and its key. Keys for some
 // territories come when a node was stolen, which has no key of other vaults: those keep their locks, so

@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // The files of a job.
@@ -151,7 +152,7 @@ func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api
 	err := os.MkdirAll(j.path(id, ""), 0o700)
 	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // in which a name is new
 		if err == nil {
-			err = syncDir(dir)
+			err = atomicfile.SyncDir(dir)
 		}
 	}
 	if err == nil {
@@ -168,14 +169,6 @@ func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api
 	j.list = append(j.list, w)
 	sortByID(j.list)
 	return cloneJob(&w.Job), nil
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // spaceStep is after how many bytes of an upload the free space is looked at again.

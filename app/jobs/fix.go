@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // previewed is how many rows tell how a file is written where only its beginning is shown.
@@ -159,5 +160,5 @@ func (j *Jobs) keepFixes(id int, fixes importer.Fixes) error {
 	if err := os.Rename(path+".new", path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }

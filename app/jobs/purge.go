@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -175,7 +176,7 @@ func (j *Jobs) without(l *editLog, path string, gone map[store.RecordKey]bool) (
 		err = os.Rename(f.Name(), path)
 	}
 	if err == nil {
-		err = syncDir(filepath.Dir(path))
+		err = atomicfile.SyncDir(filepath.Dir(path))
 	}
 	return err
 }

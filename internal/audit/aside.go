@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // asideName is where the n-th damaged log of a directory is kept, from 1 on.
@@ -24,7 +26,7 @@ func putAside(dir string) (aside string, err error) {
 	if err := os.Rename(dir, aside); err != nil {
 		return "", fmt.Errorf("put audit log aside: %w", err)
 	}
-	return aside, syncDir(filepath.Dir(dir))
+	return aside, atomicfile.SyncDir(filepath.Dir(dir))
 }
 
 // asides returns the logs that were put aside and not taken away since.

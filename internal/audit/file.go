@@ -1,9 +1,10 @@
 package audit
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // A file is appended to. What was not synced is kept and written again, because a
@@ -33,7 +34,7 @@ func (f *file) sync() (written int64, err error) {
 		return 0, err
 	}
 	if !f.named {
-		if err := syncDir(filepath.Dir(f.path)); err != nil {
+		if err := atomicfile.SyncDir(filepath.Dir(f.path)); err != nil {
 			return 0, err
 		}
 		f.named = true
@@ -50,12 +51,4 @@ func (f *file) close() error {
 	err := f.f.Close()
 	f.f = nil
 	return err
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 // Limits of a log.
@@ -108,7 +110,7 @@ func Open(cfg Config) (*Log, error) {
 func open(cfg Config) (l *Log, cut int, err error) {
 	err = os.Mkdir(cfg.Dir, 0o700)
 	if err == nil {
-		err = syncDir(filepath.Dir(cfg.Dir))
+		err = atomicfile.SyncDir(filepath.Dir(cfg.Dir))
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, 0, fmt.Errorf("open audit log: %w", err)

@@ -13,6 +13,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
 const (
@@ -29,63 +31,20 @@ const (
 	maxFileSize = 1 << 20 // bytes; far above any file of this package
 )
 
-// replaceFile puts data at path so that a crash leaves the old file or the new one,
-// never part of either.
+// replaceFile is atomicfile.Write, and creates the directory if it is missing.
 func replaceFile(path string, data []byte, mode fs.FileMode) error {
-	return writeFile(path, data, mode, os.Rename)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return atomicfile.Write(path, data, mode)
 }
 
-// createFile is replaceFile for a path that must be free; otherwise its error is
-// fs.ErrExist. It links where replaceFile renames, because a link never replaces.
+// createFile is atomicfile.Create, and creates the directory if it is missing.
 func createFile(path string, data []byte, mode fs.FileMode) error {
-	return writeFile(path, data, mode, os.Link)
-}
-
-func writeFile(path string, data []byte, mode fs.FileMode, place func(temp, path string) error) error {
-	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	temp, err := writeTemp(dir, data, mode)
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	defer os.Remove(temp) // gone already after a rename
-	if err := place(temp, path); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func writeTemp(dir string, data []byte, mode fs.FileMode) (path string, err error) {
-	f, err := os.CreateTemp(dir, ".auth-*") // created 0600
-	if err != nil {
-		return "", err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Chmod(mode)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return "", errors.Join(err, os.Remove(f.Name()))
-	}
-	return f.Name(), nil
-}
-
-// syncDir makes the names in dir durable. Windows cannot sync a directory; there
-// the file system journals names itself.
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return atomicfile.Create(path, data, mode)
 }
 
 func readPublic(path string) ([]byte, error) {
