@@ -1,21 +1,18 @@
 package auth
 
 import (
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha1"
 	"crypto/subtle"
 	"encoding/base32"
-	"encoding/binary"
-	"fmt"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/pquerna/otp/totp"
 )
 
 const (
 	totpStep   = 30 // seconds
-	totpDigits = 6
 	totpSecret = 20 // bytes
 )
 
@@ -50,22 +47,11 @@ func (t TOTP) Check(code string, now time.Time) (step int64) {
 	return step
 }
 
-// Code returns what the telephone shows at a time, "" if the secret is damaged.
+// Code returns what an authenticator app shows at a time, "" if the secret is damaged.
 func (t TOTP) Code(at time.Time) string {
-	secret, err := totpBase32.DecodeString(string(t))
-	if err != nil || len(secret) == 0 {
+	code, err := totp.GenerateCode(string(t), at)
+	if err != nil || t == "" {
 		return ""
 	}
-	return hotp(secret, uint64(at.Unix()/totpStep), totpDigits)
-}
-
-// hotp is the one-time password of RFC 4226.
-func hotp(secret []byte, counter uint64, digits int) string {
-	mac := hmac.New(sha1.New, secret)
-	binary.Write(mac, binary.BigEndian, counter)
-	sum := mac.Sum(nil)
-	at := sum[len(sum)-1] & 15
-	n := binary.BigEndian.Uint32(sum[at:]) & 0x7fffffff
-	text := fmt.Sprintf("%010d", n)
-	return text[len(text)-digits:]
+	return code
 }
