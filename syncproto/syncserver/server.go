@@ -88,12 +88,12 @@ func (o Observer) withDefaults() Observer {
 // A Server serves replicas from one store. Its methods may be called by any
 // goroutine.
 type Server struct {
-	cfg     Config
-	rosters Rosters
-	backlog backlog
-	knocks  knocks
-	callers callers
-	slots   slots
+	cfg        Config
+	rosters    Rosters
+	backlog    backlog
+	handshakes handshakeLimiter
+	callers    callers
+	slots      slots
 
 	greetings greetings
 

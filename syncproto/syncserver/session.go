@@ -57,7 +57,7 @@ type session struct {
 // session. The caller closes the connection.
 func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id auth.Identity) {
 	log := s.cfg.Logger
-	if !s.knocks.allow(crm.NodeID(id.Node), s.cfg.Now()) {
+	if !s.handshakes.allow(crm.NodeID(id.Node), s.cfg.Now()) {
 		s.cfg.Observe.Handshake(syncproto.KindBusy)
 		s.cfg.Observe.Refused(crm.CodeUnavailable)
 		sendFirst(c, conn, s.Busy(errKnocks))
