@@ -8,6 +8,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -63,8 +64,8 @@ func typeString(x ast.Expr) string {
 
 func TestEveryCodeHasAnExitCode(t *testing.T) {
 	all := codesOf(t, "../../crm", "Code")
-	for name, code := range codesOf(t, "../../server/httpapi", "crm.Code") {
-		all[name] = code
+	for _, dir := range []string{"app", "client/api", "server/httpapi"} {
+		maps.Copy(all, codesOf(t, "../../"+dir, "crm.Code"))
 	}
 	if len(all) < 25 {
 		t.Fatalf("only %d codes were found", len(all))

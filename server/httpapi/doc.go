@@ -1,5 +1,5 @@
-// Package httpapi is the only HTTP server of a node, and its Go client, which
-// the command line uses. Server and client share the types of this package.
+// Package httpapi is the HTTP server of a node. Its request and response types are in package
+// client/api, and it reads and writes through package app.
 //
 // The API follows the live schema: /api/v1/{entity} serves every entity by its
 // singular name, those added at run time too, and /openapi.json describes them

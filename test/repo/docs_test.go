@@ -88,6 +88,9 @@ var testCommand = regexp.MustCompile("go test \\.[^`\n]*")
 
 // testsExist looks up the arguments of a `go test` of one package.
 func testsExist(args []string) error {
+	if args[0] == "./..." && !slices.Contains(args, "-run") {
+		return nil
+	}
 	files, err := filepath.Glob(strings.TrimSuffix(args[0], "/...") + "/*_test.go")
 	if err != nil {
 		return err

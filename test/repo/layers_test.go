@@ -5,8 +5,10 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,25 +17,33 @@ import (
 
 const module = "github.com/tradepost-crm/tradepost/"
 
-// layers lists the packages bottom up. A package may import only packages on
-// earlier lines; packages that share a line are strangers to each other.
+// layers lists the top-level folders from the bottom up. A package may import its own folder and
+// folders on earlier lines.
 var layers = [][]string{
-	{"crm", "crm/decimal", "crm/clock", "meter", "monitor", "contactfile", "leak", "checkup", "packaging", "wan", "web", "test/testport"},
-	{"client/api", "access", "discovery", "tracing", "insider", "seal", "egress", "placement", "crm/query", "crm/catalog", "crm/trade", "crm/match", "syncproto", "autopilot", "upgrade", "support"},
-	{"crm/report", "crm/sales", "crm/rule", "crm/design", "crm/sample", "privacy", "test/orlib", "probe", "planfile", "mail", "test/smtpsink"},
-	{"store", "auth", "gossip", "audit", "vault", "backup"},
-	{"session", "datafile", "keyring", "rollout"},
-	{"app"},
-	{"app/records", "app/reports"},
-	{"replica", "master", "jobs", "signin", "reportfile"},
-	{"httpapi", "wansim"}, // replica and master can never import wansim
-	{"node"},
-	{"devcluster", "faultnet", "lossyfs"}, // a node can never import what spoils it
-	{"cmd/tradepost", "clustertest", "processtest", "sim", "mutanttest"},
+	{"crm", "configs"},
+	{"store", "internal"},
+	{"client", "web", "syncproto"},
+	{"app", "replica", "master"},
+	{"server"},
+	{"cmd", "test"},
+	{"bench"},
+}
+
+// TestMain runs the tests from the root of the repository, which all their paths are relative to.
+func TestMain(m *testing.M) {
+	if err := os.Chdir("../.."); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+func folder(pkg string) string {
+	top, _, _ := strings.Cut(pkg, "/")
+	return top
 }
 
 func layer(pkg string) int {
-	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, pkg) })
+	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, folder(pkg)) })
 }
 
 // sources yields the repository's Go files that are not tests, as slash paths.
@@ -43,7 +53,7 @@ func sources(t *testing.T, each func(file, pkg string)) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && p != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || d.Name() == "tools" || d.Name() == "node_modules" || d.Name() == "bench" || d.Name() == "tradepost-dev") {
+		if d.IsDir() && p != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || d.Name() == "node_modules" || d.Name() == "bench" || d.Name() == "tradepost-dev") {
 			return fs.SkipDir
 		}
 		if strings.HasSuffix(p, ".go") && !strings.HasSuffix(p, "_test.go") {
@@ -56,45 +66,119 @@ func sources(t *testing.T, each func(file, pkg string)) {
 	}
 }
 
-// TestLayers parses the files rather than asking go list, so that the test cache
-// sees what it read.
-func TestLayers(t *testing.T) {
-	seen := map[string]bool{}
+// imports calls each for every import of every source file. It parses the files instead of asking
+// go list, so that the test cache sees what was read.
+func imports(t *testing.T, each func(file, pkg, imported string)) {
+	t.Helper()
 	sources(t, func(file, pkg string) {
 		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f.Name.Name == "main" && ignored(f.Comments) || pkg == "." {
+		if ignored(f.Comments) {
 			return
 		}
-		seen[pkg] = true
-		from := layer(pkg)
-		if from < 0 {
-			t.Errorf("%s: package %s has no line in layers", file, pkg)
-		}
 		for _, spec := range f.Imports {
-			imp, _ := strconv.Unquote(spec.Path.Value)
-			if dep, ok := strings.CutPrefix(imp, module); ok && layer(dep) >= from {
-				t.Errorf("%s imports %s, which is not below it", file, dep)
-			}
-			if pkg == "crm" && strings.Contains(imp, ".") {
-				t.Errorf("%s imports %s: crm imports the standard library only", file, imp)
-			}
+			imported, _ := strconv.Unquote(spec.Path.Value)
+			each(file, pkg, imported)
 		}
 	})
-	for _, l := range layers {
-		for _, pkg := range l {
-			if !seen[pkg] {
-				t.Errorf("package %s has a line in layers but no file", pkg)
+}
+
+func TestLayers_ImportsGoDown(t *testing.T) {
+	imports(t, func(file, pkg, imported string) {
+		if pkg == "crm" && strings.Contains(imported, ".") {
+			t.Errorf("%s imports %s: package crm imports only the standard library", file, imported)
+		}
+		dep, ours := strings.CutPrefix(imported, module)
+		switch from, to := folder(pkg), folder(dep); {
+		case !ours || from == to:
+		case layer(dep) >= layer(pkg):
+			t.Errorf("%s imports %s, which is not below it", file, dep)
+		case from == "client" && to != "crm":
+			t.Errorf("%s imports %s: the client imports only crm", file, dep)
+		case from == "app" && dep == "client":
+			t.Errorf("%s imports the client: app may import only client/api", file)
+		}
+	})
+}
+
+func TestLayers_Folders(t *testing.T) {
+	entries, err := os.ReadDir(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		name := e.Name()
+		other := strings.HasPrefix(name, ".") || slices.Contains([]string{"docs", "dist", "tradepost-dev"}, name)
+		if e.IsDir() && !other && layer(name) < 0 {
+			t.Errorf("%s is a new top-level folder: put its code in one of those in DESIGN.md", name)
+		}
+	}
+}
+
+func TestLayers_ClientLinksNoServerCode(t *testing.T) {
+	deps := map[string][]string{}
+	imports(t, func(_, pkg, imported string) { deps[module+pkg] = append(deps[module+pkg], imported) })
+	linked := []string{module + "client"}
+	for i := 0; i < len(linked); i++ {
+		for _, dep := range deps[linked[i]] {
+			if heavy.MatchString(dep) {
+				t.Errorf("the client links %s through %s", dep, linked[i])
+			}
+			if !slices.Contains(linked, dep) {
+				linked = append(linked, dep)
 			}
 		}
+	}
+	if !slices.Contains(linked, module+"crm") {
+		t.Errorf("the client's imports were not found: %v", linked)
+	}
+}
+
+var heavy = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fpdf|minio`)
+
+func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
+	imports(t, func(file, pkg, imported string) {
+		if folder(pkg) == "app" && imported == "net/http" && file != "app/identity/openid.go" {
+			t.Errorf("%s imports net/http: protocols belong in server", file)
+		}
+	})
+}
+
+// maintenance lists the files of the server that commit to the node without app.Write. They edit
+// on the node's own behalf, never for a caller. Do not add to the list.
+var maintenance = []string{"server/erased.go", "server/orders.go", "server/privacy.go", "server/reseal.go"}
+
+// TestLayers_CommitsGoThroughApp looks for calls of Node.Commit, which has two arguments where
+// App.Commit has three. The demo calls it on App.Trusted, which runs app.Write.
+func TestLayers_CommitsGoThroughApp(t *testing.T) {
+	var found []string
+	sources(t, func(file, pkg string) {
+		if slices.Contains([]string{"app", "replica", "master", "test"}, folder(pkg)) || pkg == "server/demo" {
+			return
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(f, func(n ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) == 2 {
+				if sel, ok := call.Fun.(*ast.SelectorExpr); ok && sel.Sel.Name == "Commit" {
+					found = append(found, file)
+				}
+			}
+			return true
+		})
+	})
+	if found = slices.Compact(found); !slices.Equal(found, maintenance) {
+		t.Errorf("Node.Commit is called in %v, want only in %v: use app.Write", found, maintenance)
 	}
 }
 
 // callers are the files that may make an HTTP client: they call nodes, at addresses that whoever
 // started them has given. All else goes through package egress.
-var callers = []string{"internal/egress/egress.go", "httpapi/client.go", "cmd/tradepost/root.go", "cmd/tradepost/completion.go", "cmd/tradepost/doctor.go", "server/demo/desk.go",
+var callers = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/root.go", "cmd/tradepost/completion.go", "cmd/tradepost/doctor.go", "server/demo/desk.go",
 	"test/e2e/place.go", "test/e2e/post.go", "test/e2e/proof.go"}
 
 // TestEgress looks for ways past the client that refuses private networks.
