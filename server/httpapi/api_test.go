@@ -122,7 +122,7 @@ func TestRecords(t *testing.T) {
 		{name: "patch", method: "PATCH", path: one, body: `{"rating":"hot","number_of_employees":null}`, status: 200, want: []string{`"rating":"hot"`}, notWant: []string{"number_of_employees"}},
 		{name: "patch any token", method: "PATCH", path: one, header: map[string]string{"If-Match": "*"}, body: `{"rating":"cold"}`, status: 200},
 		{name: "patch weak token", method: "PATCH", path: one, header: map[string]string{"If-Match": `W/"10-99"`}, body: `{"rating":"warm"}`, status: 200},
-		{name: "patch token of an earlier release", method: "PATCH", path: one, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "read the record again"}},
+		{name: "patch malformed token", method: "PATCH", path: one, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "is not a record token"}},
 		{name: "patch bad token", method: "PATCH", path: one, header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`, status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
 		{name: "patch set", method: "PATCH", path: one, body: `{"tags":{"add":["green"],"remove":["red"]}}`, status: 200, want: []string{`"tags":["blue","green"]`}},
 		{name: "patch set wrongly", method: "PATCH", path: one, body: `{"tags":{"ad":["green"]}}`, status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
