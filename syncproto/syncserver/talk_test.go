@@ -534,7 +534,7 @@ func TestTalk_Ends(t *testing.T) {
 	}
 }
 
-// A batch whose digest differs is not kept, and the territory comes whole.
+// A batch whose digest differs is not kept, and the branch asks for a repair.
 func TestTalk_ADifferingDigestIsNotKept(t *testing.T) {
 	w := newWorld(t)
 	w.must(w.connect())
@@ -549,13 +549,10 @@ func TestTalk_ADifferingDigestIsNotKept(t *testing.T) {
 	if err := w.pump(); err == nil {
 		t.Fatal("the batch was taken")
 	}
-	suspect := w.branch.Status().Suspect
-	w.mangle = nil
-	h, err := w.branch.Hello()
-	w.must(err)
-	if len(suspect) != 1 || len(h.Resend) != 1 || h.Resend[0] != suspect[0] {
-		t.Errorf("suspect %v, resend %v", suspect, h.Resend)
+	if s := w.branch.Status(); len(s.Suspect) == 0 || s.Cursor == w.fsm.Head() || w.count("↑repair") == 0 {
+		t.Errorf("suspect %v, at %d of %d, after %d repairs", s.Suspect, s.Cursor, w.fsm.Head(), w.count("↑repair"))
 	}
+	w.mangle = nil
 	w.must(w.connect())
 	w.must(w.pass(time.Second))
 	w.equal()
@@ -573,7 +570,7 @@ func TestTalk_RefusesPushes(t *testing.T) {
 		over bool
 	}{
 		{"after a gap", func(w *world) *syncproto.Push {
-			return &syncproto.Push{First: 5, Mutations: [][]byte{edit(w, branchNode, 5, crm.ChainHash{})}}
+			return &syncproto.Push{First: 5, Mutations: [][]byte{edit(w, branchNode, 5, crm.ChainHash{4})}}
 		}, syncproto.KindGap, false},
 		{"of another node", func(w *world) *syncproto.Push {
 			return &syncproto.Push{First: 1, Mutations: [][]byte{edit(w, 1, 1, crm.ChainHash{})}}
