@@ -8,7 +8,7 @@ import (
 // addr is "host:port" on the simulated network.
 type addr struct{ host, port string }
 
-func (a addr) Network() string { return "wansim" }
+func (a addr) Network() string { return "simnet" }
 func (a addr) String() string  { return net.JoinHostPort(a.host, a.port) }
 
 func parseAddr(s string) (addr, error) {
@@ -23,5 +23,5 @@ func parseAddr(s string) (addr, error) {
 }
 
 func opError(op string, local, remote net.Addr, err error) error {
-	return &net.OpError{Op: op, Net: "wansim", Source: local, Addr: remote, Err: err}
+	return &net.OpError{Op: op, Net: "simnet", Source: local, Addr: remote, Err: err}
 }

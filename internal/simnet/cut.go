@@ -41,7 +41,7 @@ func (n *Network) between(a, b string, cut, bothWays bool) error {
 		return err
 	}
 	if i == j {
-		return fmt.Errorf("wansim: %s and %s are one site", a, b)
+		return fmt.Errorf("simnet: %s and %s are one site", a, b)
 	}
 	links := []*link{n.links[i][j]}
 	if bothWays {
@@ -56,7 +56,7 @@ func (n *Network) between(a, b string, cut, bothWays bool) error {
 func (n *Network) around(site string, cut bool) error {
 	i, err := n.cfg.Matrix.Index(site)
 	if err != nil {
-		return fmt.Errorf("wansim: %w", err)
+		return fmt.Errorf("simnet: %w", err)
 	}
 	var links []*link
 	for j := range n.links {
@@ -94,11 +94,11 @@ func (n *Network) set(links []*link, cut bool) {
 func (n *Network) pair(a, b string) (int, int, error) {
 	i, err := n.cfg.Matrix.Index(a)
 	if err != nil {
-		return 0, 0, fmt.Errorf("wansim: %w", err)
+		return 0, 0, fmt.Errorf("simnet: %w", err)
 	}
 	j, err := n.cfg.Matrix.Index(b)
 	if err != nil {
-		return 0, 0, fmt.Errorf("wansim: %w", err)
+		return 0, 0, fmt.Errorf("simnet: %w", err)
 	}
 	return i, j, nil
 }

@@ -3,7 +3,7 @@
 // measured [wan.Matrix], limited bandwidth, loss, jitter and cuts. The same code runs
 // in virtual time inside a testing/synctest bubble and in real time.
 //
-//	net := wansim.New(simnet.Config{Matrix: wan.World()})
+//	net := simnet.New(simnet.Config{Matrix: wan.World()})
 //	defer net.Close()
 //	lis, err := net.Host("Frankfurt", "m0").Listen("7000")
 //	conn, err := net.Host("Tokyo", "tokyo").Dial(ctx, "m0:7000") // 221.7625 ms

@@ -369,7 +369,7 @@ func TestConn_DeadlineMovedWhileReading(t *testing.T) {
 func TestConn_Addresses(t *testing.T) {
 	bubble(t, Config{}, func(t *testing.T, n *Network) {
 		client, server := connected(t, n)
-		if got := server.LocalAddr(); got.Network() != "wansim" || got.String() != "p:7000" {
+		if got := server.LocalAddr(); got.Network() != "simnet" || got.String() != "p:7000" {
 			t.Errorf("server is at %v %v", got.Network(), got)
 		}
 		if client.RemoteAddr() != server.LocalAddr() || client.LocalAddr() != server.RemoteAddr() {

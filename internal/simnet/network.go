@@ -51,7 +51,7 @@ func New(cfg Config) *Network {
 		cfg.DialTimeout = 15 * time.Second
 	}
 	if err := cfg.validate(); err != nil {
-		panic("wansim: " + err.Error())
+		panic("simnet: " + err.Error())
 	}
 	return &Network{
 		cfg:      cfg,
@@ -104,16 +104,16 @@ func (n *Network) Matrix() *wan.Matrix { return n.cfg.Matrix }
 func (n *Network) Host(site, name string) *Host {
 	i, err := n.cfg.Matrix.Index(site)
 	if err != nil {
-		panic("wansim: host " + name + ": " + err.Error())
+		panic("simnet: host " + name + ": " + err.Error())
 	}
 	if a, err := parseAddr(name + ":1"); err != nil || a.host == "" || a.host != name {
-		panic(fmt.Sprintf("wansim: host name %q: want a name without a colon", name))
+		panic(fmt.Sprintf("simnet: host name %q: want a name without a colon", name))
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if h := n.hosts[name]; h != nil && !h.down {
 		if h.site != i {
-			panic(fmt.Sprintf("wansim: host %v is not at %s", h, site))
+			panic(fmt.Sprintf("simnet: host %v is not at %s", h, site))
 		}
 		return h
 	}

@@ -308,7 +308,7 @@ func ms(d time.Duration) string {
 func raw(v any) json.RawMessage {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("devcluster: a value of the story does not encode: " + err.Error())
+		panic("demo: a value of the story does not encode: " + err.Error())
 	}
 	return b
 }

@@ -84,7 +84,7 @@ var Commands = map[string]Command{
 	"erase":     {"NODE RECORD", "erase a person, through the HTTP API", 2, erase},
 	"receipt":   {"", "print which nodes have yet to forget whom the script has erased", 0, receipt},
 	"grep":      {"TEXT", "print the branches that have the text in any of their files", 1, grep},
-	"story":     {"", "tell the story of package devcluster", 0, story},
+	"story":     {"", "tell the story of package demo", 0, story},
 }
 
 // options reads key=value words.

@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("skipped under -short: these tests run real processes")
 		return
 	}
-	dir, err := os.MkdirTemp("", "tradepost-processtest-")
+	dir, err := os.MkdirTemp("", "tradepost-e2e-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -65,7 +65,7 @@ func raw(pairs ...any) map[string]json.RawMessage {
 	for i := 0; i < len(pairs); i += 2 {
 		b, err := json.Marshal(pairs[i+1])
 		if err != nil {
-			panic("processtest: a field that is no JSON: " + err.Error())
+			panic("e2e: a field that is no JSON: " + err.Error())
 		}
 		out[pairs[i].(string)] = b
 	}

@@ -40,7 +40,7 @@ func startCluster(ctx context.Context, t *testing.T, dir string, masters int, si
 
 // TestCrashCycles kills masters and replicas, the leader among them, amid edits
 // at every node: each edit that was acknowledged takes effect once, everywhere.
-// `go test ./processtest -run TestCrashCycles -v -timeout 0 -args -crash-cycles
+// `go test ./test/e2e -run TestCrashCycles -v -timeout 0 -args -crash-cycles
 // 2000 -crash-edits 1000000` is the long run.
 func TestCrashCycles(t *testing.T) {
 	ctx := t.Context()

@@ -20,7 +20,7 @@ import (
 
 // ErrNoNetns says that this machine can make no network namespaces; the error
 // around it says why. Tests skip on it.
-var ErrNoNetns = errors.New("processtest: no network namespaces here")
+var ErrNoNetns = errors.New("e2e: no network namespaces here")
 
 // A Wan is a bridge in a network namespace of its own and the namespaces plugged
 // into it. Nothing of the machine's own network is touched.

@@ -25,7 +25,7 @@ var (
 // branches. One branch dies with a full outbox and comes back when the restore is
 // over; the outboxes of the others are half shipped when the masters die. In the
 // end each edit that was acknowledged at a branch is there once, everywhere.
-// `go test ./processtest -run TestRestoreDrill -v -timeout 0 -args -restore-edits
+// `go test ./test/e2e -run TestRestoreDrill -v -timeout 0 -args -restore-edits
 // 200000 -backup-age 1h` is the long run.
 func TestRestoreDrill(t *testing.T) {
 	ctx := t.Context()
