@@ -391,6 +391,7 @@ func TestSubscribe_TellsOfDecisions(t *testing.T) {
 			}
 			r.commit(m, ops...)
 		}
+		synctest.Wait() // changes are published after Commit returns
 		n := 0
 		for range slow {
 			n++

@@ -164,9 +164,10 @@ func TestCommit_ATokenOfAnEarlierTimeline(t *testing.T) {
 					}
 				})
 				b.want(b.field("acme", accDescription), "made since")
-				if c.told {
-					b.want(b.base.Update(func(tx *store.Tx) error { return tx.SetLineage(lineage) }), nil)
+				if !c.told {
+					lineage.Forks = nil
 				}
+				b.want(b.base.Update(func(tx *store.Tx) error { return tx.SetLineage(lineage) }), nil)
 				seq := b.commit(patch(catalog.Account, "acme", seen, text(c.field, "mine")))
 				_, err := b.Await(t.Context(), seq)
 				b.want(err, nil)
