@@ -246,6 +246,8 @@ func outbox(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	// A node also queues the head of its audit log, which is not the script's edit.
+	waiting = slices.DeleteFunc(waiting, func(e api.OutboxEntry) bool { return e.Intent == "node.announce" })
 	w.printf("%d edits wait", len(waiting))
 	return nil
 }
