@@ -96,11 +96,12 @@ func supervise(ctx context.Context, t *testing.T, list []*Process) (deaths *atom
 // poisonous one is rejected once and shown at the branch with its values, and the
 // masters can be started again afterwards.
 func TestPoison(t *testing.T) {
+	bin := buildPoisoned(t.Context(), t) // compiling takes minutes with a cold cache, so it is outside the timeout
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	const edits, masters = 24, 3
 	poisonous := map[int]string{0: poisonName, edits / 3: endlessName, edits / 2: poisonName}
-	c, err := NewCluster(ctx, buildPoisoned(ctx, t), t.TempDir(), masters, map[string][]string{"lisbon": {"iberia"}})
+	c, err := NewCluster(ctx, bin, t.TempDir(), masters, map[string][]string{"lisbon": {"iberia"}})
 	t.Cleanup(func() {
 		if err := c.Stop(); err != nil {
 			t.Error(err)
