@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
 // The tests of this file hold up the shape of open issues of hashicorp/raft to
@@ -268,6 +269,9 @@ func snapshotOntoParted(t *testing.T, further, bolt bool) {
 		}
 	}
 	time.Sleep(5 * time.Second) // two looks at the threshold
+	// The new leader sent entries into the partition before it compacted its log. If the network
+	// still held them, they would truncate the old log before the snapshot arrives.
+	time.Sleep(simnet.DefaultStallTimeout)
 	w.mu.Lock()
 	w.live[old.n] = old.ledger
 	w.mu.Unlock()

@@ -13,6 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
+// DefaultStallTimeout is the default of Config.StallTimeout.
+const DefaultStallTimeout = 15 * time.Second
+
 // A Config says what a network is like. Bandwidth, Loss and Jitter apply to links
 // between sites; within a site there is only its round trip.
 type Config struct {
@@ -22,8 +25,8 @@ type Config struct {
 	Loss         float64       // 0..1, chance of a packet of up to 1460 bytes to be lost: a datagram is gone, a stream waits max(200 ms, 2 RTT) for it
 	Jitter       float64       // >= 0; a segment takes up to this fraction of the one-way delay longer
 	LocalRTT     time.Duration // round trip within a site; 0 means what the matrix says
-	StallTimeout time.Duration // how long a cut may keep sent bytes unacknowledged until the connection is reset; 0 means 15 s
-	DialTimeout  time.Duration // how long Dial waits for a cut to heal; 0 means 15 s
+	StallTimeout time.Duration // how long a cut may keep sent bytes unacknowledged until the connection is reset; 0 means DefaultStallTimeout
+	DialTimeout  time.Duration // how long Dial waits for a cut to heal; 0 means DefaultStallTimeout
 }
 
 // A Network connects hosts. Its methods, and those of everything made from it,
@@ -45,7 +48,7 @@ func New(cfg Config) *Network {
 		cfg.Matrix = wan.World()
 	}
 	if cfg.StallTimeout == 0 {
-		cfg.StallTimeout = 15 * time.Second
+		cfg.StallTimeout = DefaultStallTimeout
 	}
 	if cfg.DialTimeout == 0 {
 		cfg.DialTimeout = 15 * time.Second
