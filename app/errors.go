@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
@@ -78,4 +79,34 @@ func Rejected(intent string, o *crm.Outcome) error {
 		return nil
 	}
 	return &Rejection{intent, *o}
+}
+
+// NotOffered returns the crm.CodeNotFound error of an operation that this kind of node lacks. who
+// names the nodes that offer it.
+func NotOffered(op, who string) error {
+	return &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "this node does not offer it; ask " + who}
+}
+
+// ParseID parses a record id. The error has crm.CodeInvalid and names item.
+func ParseID(item, text string) (crm.RecordID, error) {
+	id, err := crm.ParseRecordID(text)
+	if err != nil {
+		return id, Invalid(item, "%q is not a record id: 36 characters, as 01890f3e-7c5a-7d2b-8e4f-0123456789ab", Truncate(text))
+	}
+	return id, nil
+}
+
+// Problem describes err for a caller, without the HTTP status. It hides the cause of an internal
+// error, which belongs in the log.
+func Problem(err error) api.Problem {
+	e := ErrorOf(err)
+	title := strings.ReplaceAll(string(e.Code), "_", " ")
+	p := api.Problem{Type: "/docs/errors#" + string(e.Code), Title: strings.ToUpper(title[:1]) + title[1:], Detail: e.Message, Code: e.Code, Op: e.Op, Item: e.Item}
+	if e.Code == crm.CodeInternal {
+		p.Detail, p.Op, p.Item = "a fault of this node; its log tells more under the request id", "", ""
+	}
+	if r, ok := errors.AsType[*Rejection](err); ok {
+		p.Outcome = outcomeText(&r.Outcome)
+	}
+	return p
 }

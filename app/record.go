@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -103,4 +104,41 @@ func TimeZone(name string) (*time.Location, error) {
 		return nil, Invalid("time_zone", "unknown time zone %q; use an IANA name such as Europe/Oslo", Truncate(name))
 	}
 	return zone, nil
+}
+
+// Linked returns the live record that a link of r leads to, nil if there is none here.
+func Linked(rd *store.Reader, e *crm.Entity, r *crm.Record, field string) (*crm.Record, error) {
+	f := e.Field(field)
+	if f == nil || f.Kind != crm.Link || r.Value(f.ID).IsNull() {
+		return nil, nil
+	}
+	to := rd.Schema().Entity(f.Target)
+	if to == nil {
+		return nil, nil
+	}
+	found, err := rd.Record(to.ID, r.Value(f.ID).Link())
+	if found == nil || found.Deleted {
+		return nil, err
+	}
+	return found, err
+}
+
+// May reports whether the reader's user may do the action with a stored record.
+func May(rd *store.Reader, action access.Action, e *crm.Entity, id crm.RecordID) (bool, error) {
+	may, err := rd.To(action)
+	if err != nil || may.Schema().Entity(e.Name) == nil {
+		return false, err
+	}
+	rec, err := may.Record(e.ID, id)
+	return rec != nil, err
+}
+
+// Exportable returns a reader of the records that the user may export. The error has
+// crm.CodeForbidden if the user may export no record of e.
+func Exportable(rd *store.Reader, e *crm.Entity) (*store.Reader, error) {
+	may, err := rd.To(access.Export)
+	if err == nil && may.Schema().Entity(e.Name) == nil {
+		err = &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you write these records into a file; ask who may, or an administrator"}
+	}
+	return may, err
 }

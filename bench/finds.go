@@ -58,7 +58,7 @@ func (k *desk) overview(ctx context.Context) (err error) {
 	if !k.wants(opOverview) {
 		return nil
 	}
-	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Role: "replica", Registry: prometheus.NewRegistry(),
+	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
 		Authenticate: func(string) (string, error) { return "bench", nil },
 		Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
 	if err != nil {

@@ -31,7 +31,7 @@ func (k *desk) pointOverHTTP(ctx context.Context) (err error) {
 	if !k.wants(opPointHTTP) {
 		return nil
 	}
-	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Role: "replica", Registry: prometheus.NewRegistry(),
+	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
 		Authenticate: func(string) (string, error) { return "bench", nil },
 		Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
 	if err != nil {

@@ -54,7 +54,7 @@ func (k *desk) raceWitness(ctx context.Context, log *audit.Log) (err error) {
 	}()
 	const many = 16
 	for i, witness := range []*audit.Log{log, nil} {
-		api, err := httpapi.New(httpapi.Config{App: k.app(witness), Role: "replica", Registry: prometheus.NewRegistry(), Audit: witness,
+		api, err := httpapi.New(httpapi.Config{App: k.app(witness), Registry: prometheus.NewRegistry(),
 			Authenticate: func(string) (string, error) { return "bench", nil },
 			Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
 		if err != nil {

@@ -183,8 +183,8 @@ func (c *Client) CreateToken(ctx context.Context, site, role string, ttl time.Du
 }
 
 // Wan returns the lines of the simulated WAN.
-func (c *Client) Wan(ctx context.Context) ([]api.WanLink, error) {
-	return items[api.WanLink](ctx, c, request{method: "GET", path: path("wan")})
+func (c *Client) Wan(ctx context.Context) ([]api.SimulatedLink, error) {
+	return items[api.SimulatedLink](ctx, c, request{method: "GET", path: path("wan")})
 }
 
 // CutWan cuts a site off the simulated WAN.

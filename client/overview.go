@@ -23,7 +23,7 @@ func (c *Client) Overview(ctx context.Context, entity, id string, limit int) (ap
 
 // Activities returns the page of a customer's activities that a cursor of an Overview or of
 // the page before leads to, the latest first.
-func (c *Client) Activities(ctx context.Context, entity, id, cursor string, limit int) (Listed, error) {
+func (c *Client) Activities(ctx context.Context, entity, id, cursor string, limit int) (api.Page, error) {
 	p, _, err := c.Page(ctx, "activity", Query{Filter: entity + ` == "` + id + `"`, Sort: "-at", Cursor: cursor, Limit: limit})
 	return p, err
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // WanMatrix returns the round trips between all locations.
-func (c *Client) WanMatrix(ctx context.Context) (out api.WanTable, err error) {
+func (c *Client) WanMatrix(ctx context.Context) (out api.WanMatrix, err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("wan", "matrix")}, &out)
 	return out, err
 }

@@ -65,22 +65,15 @@ type Query struct {
 	Cursor string // Next of the page before
 }
 
-// Listed is a page of a list.
-type Listed struct {
-	Items []api.Item `json:"items"`
-	Next  string     `json:"next"`
-	Count *int       `json:"count"` // of all records, where it is known
-}
-
 // Page returns one page of a list and what it was read from.
-func (c *Client) Page(ctx context.Context, entity string, q Query) (Listed, crm.Freshness, error) {
+func (c *Client) Page(ctx context.Context, entity string, q Query) (api.Page, crm.Freshness, error) {
 	values := q.query()
 	set(values, "view", q.View)
 	set(values, "filter", q.Filter)
 	set(values, "sort", q.Sort)
 	set(values, "cursor", q.Cursor)
 	setLimit(values, q.Limit)
-	var out Listed
+	var out api.Page
 	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path(entity), query: values, header: q.header()}, &out)
 	return out, parseFreshness(h), err
 }

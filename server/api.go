@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"maps"
 	"slices"
 	"time"
@@ -23,7 +24,8 @@ import (
 )
 
 func (n *Node) appConfig() app.Config {
-	c := app.Config{Node: n.bare(), Site: n.id.Site, Validators: slices.Concat(records.Validators(), reports.Validators()), Keys: n.keys, Audit: n.audit, Now: n.env.Now}
+	c := app.Config{Node: n.bare(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators()),
+		Keys: n.keys, Audit: n.audit, Watch: n.watch, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	if n.replica != nil {
 		c.Lease = func() error { return n.lease.allow(auth.ReadOnly) }
 	}
@@ -33,12 +35,10 @@ func (n *Node) appConfig() app.Config {
 // apiConfig says what this node's HTTP server can do.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		App: n.app, Self: n.id.Node, Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Role: string(n.id.Role), Authenticate: n.authenticate, Members: n.members, Check: n.check, Wan: n.env.Wan, Jobs: n.jobs, Audit: n.audit, VerifyAudit: n.verifyAudit, Watch: n.watch, Tokens: n.tokens, Uses: n.uses, Gate: n.gate, Portal: n.portal, Keys: n.keys,
-		Prober: n.prober, Web: web.Files(), Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
+		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.hints},
+		Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Authenticate: n.authenticate, Check: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, Wan: n.env.Wan, Prober: n.prober,
+		Web: web.Files(), Colour: n.set.Company.Colour, Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics,
 	}
-	c.Peering = peering{n}
-	n.addMail(&c)
-	c.Hints = n.hints
 	if n.replica != nil {
 		c.Outbox, c.Locked = n.outbox, func() error { return n.lease.allow(auth.Locked) }
 		return c
@@ -65,7 +65,7 @@ func (n *Node) authenticate(header string) (string, error) {
 
 // members returns what this node knows of the others: by gossip, and a master by the
 // log and the sessions, a replica by its own session.
-func (n *Node) members(ctx context.Context) ([]httpapi.Member, error) {
+func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	others := n.inSession
 	if n.master != nil {
 		others = n.byMaster
@@ -91,8 +91,8 @@ func (n *Node) members(ctx context.Context) ([]httpapi.Member, error) {
 
 // withGossip adds what gossip knows to the members. It does not count as hearing of them: it has a port of its own, and
 // may pass where no edit does.
-func withGossip(list []httpapi.Member, gossiped []gossip.Member) map[crm.NodeID]httpapi.Member {
-	known := map[crm.NodeID]httpapi.Member{}
+func withGossip(list []appfleet.Member, gossiped []gossip.Member) map[crm.NodeID]appfleet.Member {
+	known := map[crm.NodeID]appfleet.Member{}
 	for _, m := range list {
 		known[m.Node] = m
 	}
@@ -118,19 +118,19 @@ func (n *Node) gossiped() []gossip.Member {
 }
 
 // byMaster returns what the masters know of the nodes.
-func (n *Node) byMaster(ctx context.Context) (out []httpapi.Member, err error) {
+func (n *Node) byMaster(ctx context.Context) (out []appfleet.Member, err error) {
 	list, err := n.master.Members(ctx)
 	for _, m := range list {
-		out = append(out, httpapi.Member{Node: m.Node, RTT: m.RTT, Heard: m.Seen, Frozen: m.Frozen, FrozenSince: m.FrozenSince, Thawed: m.Thawed})
+		out = append(out, appfleet.Member{Node: m.Node, RTT: m.RTT, Heard: m.Seen, Frozen: m.Frozen, FrozenSince: m.FrozenSince, Thawed: m.Thawed})
 	}
 	return out, err
 }
 
 // inSession returns the nodes that a relay serves, and the master or relay that this
 // replica is connected to.
-func (n *Node) inSession(ctx context.Context) (out []httpapi.Member, err error) {
+func (n *Node) inSession(ctx context.Context) (out []appfleet.Member, err error) {
 	for _, below := range n.replica.Served() {
-		out = append(out, httpapi.Member{Node: below.Node, RTT: below.RTT, Heard: below.Heard})
+		out = append(out, appfleet.Member{Node: below.Node, RTT: below.RTT, Heard: below.Heard})
 	}
 	s, served := n.replica.Status(), len(out)
 	if !s.Connected {
@@ -143,7 +143,7 @@ func (n *Node) inSession(ctx context.Context) (out []httpapi.Member, err error) 
 				return err
 			}
 			if rec.Value(crm.NodeSync).Str() == s.Master {
-				out = append(out, httpapi.Member{Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), RTT: s.RTT, Heard: n.env.Now()})
+				out = append(out, appfleet.Member{Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), RTT: s.RTT, Heard: n.env.Now()})
 			}
 		}
 		return nil

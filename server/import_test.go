@@ -18,7 +18,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -90,7 +89,7 @@ func (r *running) accountNames(t *testing.T, prefix string) map[string]string {
 func createAtHQ(t *testing.T, master *running, key string) {
 	t.Helper()
 	eventually(t, master.bare().Ready)
-	_, err := master.api.Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(httpapi.MaxWait))
+	_, err := master.api.Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(api.MaxWait))
 	must(t, err)
 }
 
@@ -160,7 +159,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	master = run(t, master.set)
 	createAtHQ(t, master, "D")
 	importAtHQ(t, master, "B1")
-	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(httpapi.MaxWait))
+	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(api.MaxWait))
 	must(t, err)
 	branch = run(t, branch.set)
 	j := branch.jobs

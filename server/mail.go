@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // Company is what customers see of whom the cluster belongs to.
@@ -34,10 +34,11 @@ func (s *Settings) validateMail() error {
 	return nil
 }
 
-// addMail tells the HTTP server how to write to people.
-func (n *Node) addMail(c *httpapi.Config) {
-	c.Address, c.Company = strings.TrimRight(n.set.WebAddress, "/"), httpapi.Company(n.set.Company)
+// mailer returns how the node sends e-mail.
+func (n *Node) mailer() app.Mailer {
+	m := app.Mailer{Address: strings.TrimRight(n.set.WebAddress, "/"), Company: n.set.Company.Name}
 	if n.set.Mail.Server != "" {
-		c.Mail = &mail.Sender{Settings: n.set.Mail, Allowed: ranges(n.set.EgressAllow)}
+		m.Sender = &mail.Sender{Settings: n.set.Mail, Allowed: ranges(n.set.EgressAllow)}
 	}
+	return m
 }

@@ -18,8 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -60,6 +62,8 @@ type Node struct {
 	lease      *lease // a replica's
 	prober     *probe.Prober
 	jobs       *jobs.Jobs
+	reports    *reports.Service
+	accounts   *accounts.Service
 	gate       *identity.Gate   // nil without HTTP
 	portal     *identity.Portal // nil without HTTP
 	keys       *keyring.Keeper
@@ -167,6 +171,8 @@ func (n *Node) open() error {
 	if n.lis, err = n.secured(n.lis); err != nil {
 		return err
 	}
+	n.reports = reports.New(n.app, 0)
+	n.accounts = accounts.New(accounts.Service{App: n.app, Gate: n.gate, Portal: n.portal, Tokens: n.tokens, Uses: n.uses})
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
 	api.Sign = cert.State
@@ -206,7 +212,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if n.http != nil {
 		n.orders.begin(ctx, n)
-		loops = append(loops, n.orders.run, n.rollouts.run)
+		loops = append(loops, n.orders.run, n.rollouts.run, n.app.Run, n.accounts.Run, n.reports.Run)
 		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.keepTold, n.prober.Run)
 	}
 	n.announce()

@@ -23,7 +23,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A disk is a file system of its own, whose bytes a thief can read.
@@ -221,7 +220,7 @@ func TestVault(t *testing.T) {
 		t.Errorf("the recovery key opens for ever: %v", err)
 	}
 
-	_, err = master.api.Patch(ctx, "node", nodes.Items[0].ID, "", api.Fields{"status": "removed"}, client.Wait(httpapi.MaxWait))
+	_, err = master.api.Patch(ctx, "node", nodes.Items[0].ID, "", api.Fields{"status": "removed"}, client.Wait(api.MaxWait))
 	must(t, err)
 	if err := AskVault(ctx, s, quiet); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
 		t.Errorf("a node that was removed: %v", err)

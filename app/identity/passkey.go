@@ -55,7 +55,7 @@ type challenge struct {
 }
 
 // BeginPasskey returns what the browser is to ask a passkey, as JSON, and what Enter is to be given.
-func (g *Gate) BeginPasskey(v Visitor) (options any, secret string, err error) {
+func (g *Gate) BeginPasskey(v Visitor) (options *protocol.CredentialAssertion, secret string, err error) {
 	if err := throttled(&g.begins, Block(v.Address), g.cfg.Now()); err != nil {
 		return nil, "", err
 	}
@@ -116,7 +116,7 @@ func passkeyID(id []byte) string { return base64.RawURLEncoding.EncodeToString(i
 
 // BeginNewPasskey returns what the browser is to make a passkey of, as JSON, and what AddPasskey is
 // to be given.
-func (g *Gate) BeginNewPasskey(ctx context.Context, v Visitor, user crm.RecordID) (options any, secret string, err error) {
+func (g *Gate) BeginNewPasskey(ctx context.Context, v Visitor, user crm.RecordID) (options *protocol.CredentialCreation, secret string, err error) {
 	who, err := g.user(ctx, user)
 	if err != nil {
 		return nil, "", err

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"slices"
+
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // The fates of a row.
@@ -16,30 +18,14 @@ const (
 	Skipped   = "skipped"
 )
 
-// A Row is what a row of a file would come to.
-type Row struct {
-	Line    int            `json:"line"`
-	Fate    string         `json:"fate"`
-	Cells   []string       `json:"cells"`             // by the columns of the Finding
-	Fields  map[string]any `json:"fields,omitempty"`  // that the row gives its record, by name
-	Changed []string       `json:"changed,omitempty"` // fields of an update that differ now
-	Columns []string       `json:"columns,omitempty"` // whose cells are wrong
-	Message string         `json:"message,omitempty"` // what is wrong
-}
-
-// A Named is a link by what the file calls its record.
-type Named struct {
-	Title string `json:"title"`
-}
-
 // Preview says what the first n rows would come to. It edits nothing.
-func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]Row, error) {
+func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]api.PreviewRow, error) {
 	t, close, err := p.open()
 	if err != nil {
 		return nil, err
 	}
 	defer close()
-	out := []Row{}
+	out := []api.PreviewRow{}
 	r := p.runner(Run{Node: node, Actor: actor, Dry: true, Done: func(int64, Fates) error { return nil }})
 	r.told = func(it *item, p *Problem) { out = append(out, r.preview(it, p)) }
 	for range n {
@@ -61,8 +47,8 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]R
 	return out, r.flush(ctx)
 }
 
-func (r *runner) preview(it *item, p *Problem) Row {
-	row := Row{Line: it.row.line, Cells: it.row.cells, Fate: fateOf(it)}
+func (r *runner) preview(it *item, p *Problem) api.PreviewRow {
+	row := api.PreviewRow{Line: it.row.line, Cells: it.row.cells, Fate: fateOf(it)}
 	if p != nil {
 		row.Columns, row.Message = p.Columns, p.Message
 	}
@@ -78,7 +64,7 @@ func (r *runner) preview(it *item, p *Problem) Row {
 		row.Fields[r.m.entity.FieldByID(c.field).Name] = c.is
 	}
 	for _, l := range it.d.links {
-		row.Fields[l.field.Name] = Named{l.value.String()}
+		row.Fields[l.field.Name] = api.Titled{Title: l.value.String()}
 	}
 	if row.Fate == Updated {
 		changes, _ = it.d.changes(it.have) // which had no error before

@@ -23,7 +23,7 @@ import (
 const previewed = 1000
 
 // Preview says what the first n rows of a job's file would come to. Of the file only the beginning is read.
-func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []importer.Row, error) {
+func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []api.PreviewRow, error) {
 	plan, who, err := j.survey(ctx, id, spec, previewed)
 	if err != nil {
 		return api.FileProfile{}, nil, err
@@ -32,17 +32,8 @@ func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) 
 	return plan.FileProfile, rows, err
 }
 
-// A Wrong is a row that failed, or would, or that came in without a value.
-type Wrong struct {
-	Line    int      `json:"line"`
-	Code    crm.Code `json:"code"`
-	Message string   `json:"message"`
-	Columns []string `json:"columns"` // headers of the cells that are wrong, as far as that can be said
-	Cells   []string `json:"cells"`   // by the header
-}
-
 // Wrong returns the rows that failed from the skip-th on, at most n, and the header of their cells.
-func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []Wrong, err error) {
+func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
 	j.mu.Lock()
 	w, err := j.find(id)
 	comma := ','
@@ -55,7 +46,7 @@ func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []Wrong, err error)
 	}
 	f, err := j.Rejected(id)
 	if crm.CodeOf(err) == crm.CodeNotFound {
-		return []string{}, []Wrong{}, nil
+		return []string{}, []api.InvalidRow{}, nil
 	}
 	if err != nil {
 		return nil, nil, err
@@ -69,9 +60,9 @@ func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []Wrong, err error)
 	}
 	own := slices.Index(header, importer.OwnColumns[0])
 	if own < 0 || len(header) < own+3 { // the job has only begun to write it
-		return []string{}, []Wrong{}, nil
+		return []string{}, []api.InvalidRow{}, nil
 	}
-	rows = []Wrong{}
+	rows = []api.InvalidRow{}
 	for len(rows) < n {
 		cells, err := read.Read()
 		if errors.Is(err, io.EOF) || errors.Is(err, csv.ErrQuote) || err == nil && len(cells) < len(header) { // the job writes on
@@ -83,7 +74,7 @@ func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []Wrong, err error)
 		if skip--; skip >= 0 {
 			continue
 		}
-		row := Wrong{Code: crm.Code(cells[own+1]), Message: cells[own+2], Columns: []string{}, Cells: cells[:own]}
+		row := api.InvalidRow{Code: crm.Code(cells[own+1]), Message: cells[own+2], Columns: []string{}, Cells: cells[:own]}
 		row.Line, _ = strconv.Atoi(cells[own])
 		if len(cells) > own+3 && cells[own+3] != "" {
 			row.Columns = strings.Split(cells[own+3], "\n")
@@ -93,17 +84,10 @@ func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []Wrong, err error)
 	return header[:own], rows, nil
 }
 
-// A Cell is one that somebody has corrected.
-type Cell struct {
-	Line   int    `json:"line"` // as a Wrong has it
-	Column string `json:"column"`
-	Cell   string `json:"cell"`
-}
-
 const maxFixes = 20_000 // cells that are corrected one by one
 
 // Fix has cells stand instead of those of the file of a job that has edited nothing yet.
-func (j *Jobs) Fix(id int, cells []Cell) (api.Job, error) {
+func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w, err := j.find(id)

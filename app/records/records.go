@@ -1,4 +1,5 @@
-// Package records holds the use cases and validators of ordinary records and saved views.
+// Package records holds the use cases that apply to records of any entity: read, list, search,
+// edit, undo, merge, review, attach, export and schema changes, and their validators.
 package records
 
 import "github.com/tradepost-crm/tradepost/app"

@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -13,8 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// ViewOf converts a saved_view record.
-func ViewOf(e *crm.Entity, r *crm.Record) api.View {
+// viewOf converts a saved_view record.
+func viewOf(e *crm.Entity, r *crm.Record) api.View {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
 	return api.View{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Filter: text("filter"), Fields: text("fields"), Sort: text("sort"), Group: text("group"),
 		Shared: r.Value(e.Field("shared").ID).Bool(), By: r.Value(crm.FieldCreatedBy).Str()}
@@ -58,16 +59,16 @@ func validateViews(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if err != nil {
 			return err
 		}
-		if err := validateView(ViewOf(e, r), rd.Schema()); err != nil {
+		if err := validateView(viewOf(e, r), rd.Schema()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Views returns the actor's own and the shared views of an entity, or of all entities for "".
+// viewsOf returns the actor's own and the shared views of an entity, or of all entities for "".
 // They are sorted by entity and name, the actor's own first.
-func Views(rd *store.Reader, actor, entity string) ([]api.View, error) {
+func viewsOf(rd *store.Reader, actor, entity string) ([]api.View, error) {
 	e := rd.Schema().Entity("saved_view")
 	if e == nil {
 		return nil, nil
@@ -77,7 +78,7 @@ func Views(rd *store.Reader, actor, entity string) ([]api.View, error) {
 		if err != nil {
 			return nil, err
 		}
-		if v := ViewOf(e, r); (v.Shared || v.By == actor) && (entity == "" || v.Entity == entity) {
+		if v := viewOf(e, r); (v.Shared || v.By == actor) && (entity == "" || v.Entity == entity) {
 			out = append(out, v)
 		}
 	}
@@ -96,4 +97,129 @@ func CompareBool(a, b bool) int {
 		return 1
 	}
 	return -1
+}
+
+// withView applies the saved view that a list names. The list's own parameters take precedence,
+// and its filter narrows that of the view.
+func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
+	if in.View == "" {
+		return in, nil
+	}
+	views, err := viewsOf(rd.Reader, rd.Actor, e.Name)
+	if err != nil {
+		return in, err
+	}
+	i := slices.IndexFunc(views, func(v api.View) bool { return v.ID == in.View || crm.FoldText(v.Name) == crm.FoldText(in.View) })
+	if i < 0 {
+		var known []string
+		for _, v := range views {
+			known = append(known, v.Name)
+		}
+		return in, &crm.Error{Code: crm.CodeNotFound, Item: "view " + app.Truncate(in.View), Message: "you have no such view of " + e.Name + query.Suggest(in.View, known)}
+	}
+	v := views[i]
+	if in.Filter != "" && v.Filter != "" {
+		if _, err := query.Parse(rd.Schema(), e, in.Filter); err != nil {
+			return in, app.InParam("filter", err) // at the column in the caller's own text
+		}
+		in.Filter = "(" + in.Filter + ") && (" + v.Filter + ")"
+	}
+	in.Filter, in.Fields, in.Sort = cmp.Or(in.Filter, v.Filter), cmp.Or(in.Fields, v.Fields), cmp.Or(in.Sort, viewOrder(v))
+	return in, nil
+}
+
+// viewOrder returns the sort of the view, by its group first.
+func viewOrder(v api.View) string {
+	keys := []string{}
+	for key := range strings.SplitSeq(v.Group+","+v.Sort, ",") {
+		key = strings.TrimSpace(key)
+		same := func(k string) bool { return strings.TrimPrefix(k, "-") == strings.TrimPrefix(key, "-") }
+		if key != "" && !slices.ContainsFunc(keys, same) {
+			keys = append(keys, key)
+		}
+	}
+	return strings.Join(keys, ",")
+}
+
+// ViewsInput is the input of Views.
+type ViewsInput struct {
+	Entity string `query:"entity" doc:"Only views of this entity"`
+}
+
+// Views returns the caller's own saved views and the shared ones.
+func Views(rd *app.Reader, in ViewsInput) (out api.Items[api.View], err error) {
+	if in.Entity != "" {
+		if _, err := app.EntityOf(rd.Schema(), in.Entity); err != nil {
+			return out, err
+		}
+	}
+	out.Items, err = viewsOf(rd.Reader, rd.Actor, in.Entity)
+	for _, v := range out.Items {
+		rd.DiscloseText(v.ID)
+	}
+	rd.Scanned += len(out.Items)
+	return out, err
+}
+
+// SaveView saves a view. It replaces one with the same name and entity that is the caller's, or
+// that is shared if this one is.
+func SaveView(ctx context.Context, c *app.Call, v api.View) (app.Written, error) {
+	if v.ID != "" || v.By != "" {
+		return app.Written{}, &crm.Error{Code: crm.CodeReadOnly, Item: "id, by", Message: "the field is set by the system"}
+	}
+	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
+		e, err := app.EntityOf(rd.Schema(), "saved_view")
+		if err != nil {
+			return err
+		}
+		views, err := viewsOf(rd.Reader, c.Actor, v.Entity)
+		if err != nil {
+			return err
+		}
+		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: c.App.NewID()}
+		i := slices.IndexFunc(views, func(old api.View) bool {
+			return crm.FoldText(old.Name) == crm.FoldText(v.Name) && (old.By == c.Actor || old.Shared && v.Shared)
+		})
+		if i >= 0 {
+			if op, err = replacing(rd, e, views[i].ID); err != nil {
+				return err
+			}
+		}
+		ed.Intent, ed.Ops, ed.Created = "view.save", []crm.Op{fillView(v, e, op)}, i < 0
+		ed.Show(e, op.Record)
+		return nil
+	})
+}
+
+// replacing returns an op on a record as this node shows it.
+func replacing(rd *app.Reader, e *crm.Entity, text string) (crm.Op, error) {
+	id, err := crm.ParseRecordID(text)
+	if err != nil {
+		return crm.Op{}, err
+	}
+	old, err := rd.Record(e.ID, id)
+	if err != nil {
+		return crm.Op{}, err
+	}
+	return crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: id, Seen: rd.Token(old)}, nil
+}
+
+// fillView adds the cells of the view to the op.
+func fillView(v api.View, e *crm.Entity, op crm.Op) crm.Op {
+	texts := map[string]string{"name": v.Name, "filter": v.Filter, "fields": v.Fields, "sort": v.Sort, "group": v.Group}
+	if op.Kind == crm.OpCreate {
+		texts["entity"] = v.Entity
+	}
+	for _, f := range e.Fields {
+		value := crm.TextValue(texts[f.Name])
+		if f.Name == "shared" {
+			value = crm.BoolValue(v.Shared)
+		} else if _, ok := texts[f.Name]; !ok {
+			continue
+		}
+		if op.Kind == crm.OpPatch || !value.IsNull() {
+			op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: value})
+		}
+	}
+	return op
 }

@@ -16,8 +16,8 @@ import (
 // MaxRows bounds the rows of an answer.
 const MaxRows = 10_000
 
-// A Result is a report that was computed.
-type Result struct {
+// computed is the result of a report.
+type computed struct {
 	*report.Result
 	Def    *report.Report
 	Filter string      // with the period
@@ -30,7 +30,7 @@ var reportTexts = map[string]string{"parse groups": "group", "parse measures": "
 // parse compiles a report against what the actor may see. before is the filter of the
 // previous period, or "" if there is nothing to compare. Periods are relative to now, in the
 // actor's time zone.
-func parse(rd *store.Reader, actor string, q api.Summary, now time.Time) (out Result, before string, err error) {
+func parse(rd *store.Reader, actor string, q api.Summary, now time.Time) (out computed, before string, err error) {
 	if q.Entity == "" {
 		return out, "", app.Invalid("entity", "name the entity whose records are counted")
 	}
@@ -44,7 +44,7 @@ func parse(rd *store.Reader, actor string, q api.Summary, now time.Time) (out Re
 	if _, err := query.Parse(rd.Schema(), e, q.Filter); err != nil {
 		return out, "", app.InParam("filter", err) // at the column that its author counts
 	}
-	zone, err := UserZone(rd, actor)
+	zone, err := userZone(rd, actor)
 	if err != nil {
 		return out, "", err
 	}
@@ -75,8 +75,8 @@ func atParam(err error) error {
 	return err
 }
 
-// UserZone returns the time zone of a user, UTC if it is not known.
-func UserZone(rd *store.Reader, actor string) (*time.Location, error) {
+// userZone returns the time zone of a user, UTC if it is not known.
+func userZone(rd *store.Reader, actor string) (*time.Location, error) {
 	e := rd.Schema().Entity("user")
 	if e == nil || e.Field("email") == nil || e.Field("time_zone") == nil {
 		return time.UTC, nil
@@ -96,15 +96,16 @@ func UserZone(rd *store.Reader, actor string) (*time.Location, error) {
 	return zone, nil
 }
 
-// Run computes a report from what the actor sees. Periods are relative to now.
-func Run(ctx context.Context, columns *store.Columns, rd *store.Reader, actor string, q api.Summary, now time.Time) (Result, error) {
-	out, before, err := parse(rd, actor, q, now)
+// run computes a report from what the caller sees.
+func (s *Service) run(ctx context.Context, rd *app.Reader, q api.Summary) (computed, error) {
+	out, before, err := parse(rd.Reader, rd.Actor, q, s.app.Now())
 	if err != nil {
 		return out, err
 	}
-	if out.Result, err = columns.Run(ctx, rd, out.Def); err != nil {
+	if out.Result, err = s.columns.Run(ctx, rd.Reader, out.Def); err != nil {
 		return out, err
 	}
+	rd.Scanned += out.Scanned
 	if q.Limit > 0 {
 		out.Omitted = 0 // who asks for the first ten misses nothing
 	}
@@ -115,7 +116,7 @@ func Run(ctx context.Context, columns *store.Columns, rd *store.Reader, actor st
 	if past.Where, err = query.Parse(rd.Schema(), past.Entity, before); err != nil {
 		return out, err
 	}
-	result, err := columns.Run(ctx, rd, &past)
+	result, err := s.columns.Run(ctx, rd.Reader, &past)
 	if err != nil {
 		return out, err
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// SavedOf converts a saved_report record.
-func SavedOf(e *crm.Entity, r *crm.Record) api.SavedReport {
+// savedOf converts a saved_report record.
+func savedOf(e *crm.Entity, r *crm.Record) api.SavedReport {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
 	return api.SavedReport{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Group: text("group"), Measure: text("measure"), Filter: text("filter"), Period: text("period"),
 		Sort: text("sort"), Limit: int(r.Value(e.Field("limit").ID).Int()), Currency: text("currency"), RateDate: text("rate_date"), Shown: text("shown"),
 		Shared: r.Value(e.Field("shared").ID).Bool(), Description: text("description"), By: r.Value(crm.FieldCreatedBy).Str()}
 }
 
-// SavedEntity returns the entity of saved reports or dashboards, or nil if the schema hides it.
-func SavedEntity(schema *crm.Schema, name string) *crm.Entity {
+// savedEntity returns the entity of saved reports or dashboards, or nil if the schema hides it.
+func savedEntity(schema *crm.Schema, name string) *crm.Entity {
 	if e := schema.Entity(name); e != nil && e.Field("shared") != nil {
 		return e
 	}
@@ -29,7 +29,7 @@ func SavedEntity(schema *crm.Schema, name string) *crm.Entity {
 
 // validateSaved refuses a saved report that could not be run.
 func validateSaved(rd *store.Reader, req *crm.Request, now time.Time) error {
-	e := SavedEntity(rd.Schema(), "saved_report")
+	e := savedEntity(rd.Schema(), "saved_report")
 	if e == nil {
 		return nil
 	}
@@ -37,7 +37,7 @@ func validateSaved(rd *store.Reader, req *crm.Request, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		v := SavedOf(e, r)
+		v := savedOf(e, r)
 		if v.Limit < 0 || v.Limit > MaxRows {
 			return app.Invalid("limit", "a report has 1 to %d rows", MaxRows)
 		}
@@ -48,23 +48,29 @@ func validateSaved(rd *store.Reader, req *crm.Request, now time.Time) error {
 	return nil
 }
 
-// Saved returns the actor's own and the shared reports, sorted by name.
-func Saved(rd *store.Reader, actor string) ([]api.SavedReport, error) {
-	out := []api.SavedReport{}
-	e := SavedEntity(rd.Schema(), "saved_report")
+// SavedInput is the input of Saved.
+type SavedInput struct {
+	Mine bool `query:"mine" doc:"Only the caller's own reports"`
+}
+
+// Saved returns the caller's own and the shared reports, sorted by name.
+func Saved(rd *app.Reader, in SavedInput) (out api.Items[api.SavedReport], err error) {
+	e := savedEntity(rd.Schema(), "saved_report")
 	if e == nil {
 		return out, nil
 	}
 	for r, err := range rd.Scan(e) {
 		if err != nil {
-			return nil, err
+			return out, err
 		}
-		if v := SavedOf(e, r); v.Shared || v.By == actor {
-			out = append(out, v)
+		if v := savedOf(e, r); v.Shared && !in.Mine || v.By == rd.Actor {
+			rd.Disclose(r.ID)
+			out.Items = append(out.Items, v)
 		}
 	}
-	slices.SortFunc(out, func(a, b api.SavedReport) int {
+	slices.SortFunc(out.Items, func(a, b api.SavedReport) int {
 		return cmp.Or(cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
 	})
+	rd.Scanned += len(out.Items)
 	return out, nil
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Recipients splits a list of e-mail addresses at commas, semicolons and white space.
-func Recipients(text string) []string {
+// recipients splits a list of e-mail addresses at commas, semicolons and white space.
+func recipients(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(",; \n\t", c) })
 }
 
@@ -36,7 +36,7 @@ func validateSchedules(rd *store.Reader, req *crm.Request, _ time.Time) error {
 		if _, err := app.TimeZone(value("time_zone").Str()); err != nil {
 			return err
 		}
-		to := Recipients(value("to").Str())
+		to := recipients(value("to").Str())
 		wrong := slices.IndexFunc(to, func(a string) bool { return !strings.Contains(strings.Trim(a, "@"), "@") })
 		if wrong >= 0 {
 			return app.Invalid("to", "%q is no e-mail address", app.Truncate(to[wrong]))

@@ -9,3 +9,9 @@ type Invitation struct {
 	SentTo string    `json:"sent_to,omitempty"`
 	Until  time.Time `json:"until"`
 }
+
+// An InviteRequest invites a user to set a password.
+type InviteRequest struct {
+	Afresh bool `json:"afresh,omitempty" doc:"Also remove the user's credentials"`
+	Mail   bool `json:"mail,omitempty" doc:"Send the link by e-mail instead of returning it"`
+}

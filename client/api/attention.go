@@ -50,3 +50,9 @@ type Attentions struct {
 	Items []Attention `json:"items"`
 	Next  string      `json:"next,omitempty"`
 }
+
+// A Resolution says how to close an item of the review queue.
+type Resolution struct {
+	Take   string `json:"take" enum:"lost,kept,apply,dismiss" doc:"lost: set the value that lost; kept: keep the current value; apply: apply the rejected edit; dismiss: only close the item"`
+	Fields Fields `json:"fields,omitempty" doc:"With apply: other values for fields of the record"`
+}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -148,4 +149,24 @@ func (s AutopilotState) After(before AutopilotState, elapsed time.Duration) Auto
 	}
 	s.Servers = servers
 	return s
+}
+
+// An AutopilotChange sets parts of an AutopilotPolicy. What is nil stays.
+type AutopilotChange struct {
+	LastContact   *Duration `json:"last_contact,omitempty"`
+	MaxTrailing   *int      `json:"max_trailing,omitempty"`
+	Stabilization *Duration `json:"stabilization,omitempty"`
+	DeadAfter     *Duration `json:"dead_after,omitempty"`
+	MinQuorum     *int      `json:"min_quorum,omitempty"`
+}
+
+// Apply returns p with the change.
+func (c AutopilotChange) Apply(p AutopilotPolicy) AutopilotPolicy {
+	return AutopilotPolicy{
+		LastContact:   *cmp.Or(c.LastContact, &p.LastContact),
+		MaxTrailing:   *cmp.Or(c.MaxTrailing, &p.MaxTrailing),
+		Stabilization: *cmp.Or(c.Stabilization, &p.Stabilization),
+		DeadAfter:     *cmp.Or(c.DeadAfter, &p.DeadAfter),
+		MinQuorum:     *cmp.Or(c.MinQuorum, &p.MinQuorum),
+	}
 }

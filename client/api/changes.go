@@ -10,3 +10,9 @@ type ChangeEvent struct {
 	Deleted bool    `json:"deleted,omitempty"`
 	Left    bool    `json:"left,omitempty"` // it left the territories this node holds, or what the user sees, with all that is a part of it
 }
+
+// A StreamEnd is the data of a "reload" or "ended" event, after which the stream closes.
+type StreamEnd struct {
+	Code   crm.Code `json:"code,omitempty"` // of "ended": why the caller lost access
+	Reason string   `json:"reason"`
+}

@@ -9,3 +9,21 @@ type CredentialText struct {
 	Name string    `json:"name,omitempty"`
 	Made time.Time `json:"made"`
 }
+
+// A BeginCredentialRequest starts the registration of a second factor.
+type BeginCredentialRequest struct {
+	Kind string `json:"kind" enum:"passkey,totp"`
+}
+
+// A CredentialRequest adds a password, or completes the registration of a second factor.
+type CredentialRequest struct {
+	Proof
+	Kind string `json:"kind" enum:"password,passkey,totp"`
+	Name string `json:"name,omitempty"`
+}
+
+// An AddedCredential is the response to a CredentialRequest.
+type AddedCredential struct {
+	Kind          string   `json:"kind"`
+	RecoveryCodes []string `json:"recovery_codes,omitempty"` // of totp; they are shown only once
+}

@@ -17,3 +17,8 @@ type NodeChange struct {
 	Services map[discovery.Role]discovery.Service `json:"services,omitempty"`
 	Force    bool                                 `json:"force,omitempty"` // also if clients are left without a node
 }
+
+// A NodeOrder drains, resumes or restarts a node.
+type NodeOrder struct {
+	Force bool `json:"force,omitempty" doc:"Even if clients are left without a node, or the masters lose their quorum"`
+}

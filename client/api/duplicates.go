@@ -13,3 +13,14 @@ type Duplicates struct {
 	Items []Duplicate `json:"items"`
 	Count int         `json:"count"` // of all pairs, also those over the limit
 }
+
+// A MergeRequest merges a record into another. Restoring the record undoes the merge.
+type MergeRequest struct {
+	Into string   `json:"into" format:"uuid" doc:"The record that remains"`
+	Take []string `json:"take,omitempty" doc:"Fields whose values it takes from the other record. It also takes the values that it lacks."`
+}
+
+// A DistinguishRequest states that two similar records are not duplicates.
+type DistinguishRequest struct {
+	From string `json:"from" format:"uuid" doc:"The similar record"`
+}

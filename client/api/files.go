@@ -20,3 +20,11 @@ type Stored struct {
 	At   int64  `json:"at"`
 	Done bool   `json:"done"` // all of it is, and people see it
 }
+
+// An AttachRequest starts the upload of a file. If the caller has a partial upload with the same
+// name, size and modification time, that one continues.
+type AttachRequest struct {
+	Name       string `json:"name"`
+	Size       int64  `json:"size" doc:"In bytes"`
+	ModifiedAt string `json:"modified_at,omitempty" format:"date-time"`
+}

@@ -158,3 +158,53 @@ type ImportUndone struct {
 	Restored int `json:"restored"` // records that have their old values again
 	Left     int `json:"left"`
 }
+
+// An ImportRequest starts, surveys or previews an import.
+type ImportRequest struct {
+	ImportSpec
+	DryRun bool `json:"dry_run,omitempty" doc:"Only count what would be done"`
+}
+
+// An ImportPreview is what the first rows of a file would do.
+type ImportPreview struct {
+	Found FileProfile  `json:"found"`
+	Items []PreviewRow `json:"items"`
+}
+
+// InvalidRows are rows of a file that failed, or would fail.
+type InvalidRows struct {
+	Header []string     `json:"header"`
+	Items  []InvalidRow `json:"items"`
+}
+
+// Corrections replace cells of a file.
+type Corrections struct {
+	Cells []Correction `json:"cells"`
+}
+
+// A PreviewRow is what one row of a file would do.
+type PreviewRow struct {
+	Line    int      `json:"line"`
+	Fate    string   `json:"fate" enum:"created,updated,unchanged,failed,skipped"`
+	Cells   []string `json:"cells"`             // by the columns of the FileProfile
+	Fields  Fields   `json:"fields,omitempty"`  // that the row gives its record; a link has only a title
+	Changed []string `json:"changed,omitempty"` // fields that an update changes
+	Columns []string `json:"columns,omitempty"` // headers of the cells that are wrong
+	Message string   `json:"message,omitempty"` // what is wrong
+}
+
+// An InvalidRow is a row that failed, or would fail.
+type InvalidRow struct {
+	Line    int      `json:"line"`
+	Code    crm.Code `json:"code"`
+	Message string   `json:"message"`
+	Columns []string `json:"columns"` // headers of the cells that are wrong, as far as that is known
+	Cells   []string `json:"cells"`   // by the header
+}
+
+// A Correction replaces one cell of a file.
+type Correction struct {
+	Line   int    `json:"line"`
+	Column string `json:"column" doc:"Its header"`
+	Cell   string `json:"cell"`
+}

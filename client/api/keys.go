@@ -23,3 +23,8 @@ type Escrow struct {
 	Recipient string `json:"recipient"`
 	Keys      string `json:"keys"`
 }
+
+// An EscrowRequest asks for the keyring.
+type EscrowRequest struct {
+	Recipient string `json:"recipient" doc:"A public key of age, age1…"`
+}

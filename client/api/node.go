@@ -73,8 +73,8 @@ type Peer struct {
 	Stale    bool   `json:"stale,omitempty"` // no leader confirms it: it is what the master that answers knew last
 }
 
-// A WanLink is a simulated line between two sites.
-type WanLink struct {
+// A SimulatedLink is a simulated line between two sites.
+type SimulatedLink struct {
 	A         string  `json:"a"`
 	B         string  `json:"b"`
 	RTTMillis float64 `json:"rtt_ms"`
@@ -84,7 +84,7 @@ type WanLink struct {
 
 // OutcomeText is the master's verdict as the API writes it.
 type OutcomeText struct {
-	Kind    string   `json:"kind"` // accepted, merged, parked or rejected
+	Kind    string   `json:"kind" enum:"accepted,merged,parked,rejected"` // accepted, merged, parked or rejected
 	Rev     crm.Rev  `json:"rev"`
 	Code    crm.Code `json:"code,omitempty"`
 	Message string   `json:"message,omitempty"`
@@ -92,7 +92,7 @@ type OutcomeText struct {
 
 // Written is the answer to an edit.
 type Written struct {
-	Saved    string            `json:"saved"` // here or everywhere
+	Saved    string            `json:"saved" enum:"here,everywhere"` // here or everywhere
 	Node     crm.NodeID        `json:"node"`
 	Seq      crm.Seq           `json:"seq"`
 	Outcome  *OutcomeText      `json:"outcome"`            // null until the master decided
@@ -100,3 +100,29 @@ type Written struct {
 	Record   json.RawMessage   `json:"record,omitempty"`   // of an edit of one record: as this node shows it now, null if deleted
 	Records  []json.RawMessage `json:"records,omitempty"`  // of a mutation: the same for each of its records, in its order
 }
+
+// Health is the response of a probe that passed.
+type Health struct {
+	Status string `json:"status" enum:"live,ready"`
+}
+
+// A JoinTokenRequest asks for a token that lets one new node join.
+type JoinTokenRequest struct {
+	Site string    `json:"site"`
+	Role string    `json:"role" enum:"master,replica"`
+	TTL  *Duration `json:"ttl,omitempty" doc:"1h by default, at most 720h"`
+}
+
+// A TransferRequest hands the leadership over.
+type TransferRequest struct {
+	To string `json:"to,omitempty" doc:"Raft id of the new leader; by default Raft chooses"`
+}
+
+// A WanChange cuts or heals the simulated WAN.
+type WanChange struct {
+	Action string `json:"action" enum:"cut,heal"`
+	Site   string `json:"site,omitempty" doc:"Required for cut; heal without it heals every link"`
+}
+
+// MaxProfile is the longest CPU profile.
+const MaxProfile = 5 * time.Minute

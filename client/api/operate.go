@@ -39,3 +39,6 @@ type NodeText struct {
 type Items[T any] struct {
 	Items []T `json:"items"`
 }
+
+// Empty reports whether the list has no items.
+func (l Items[T]) Empty() bool { return len(l.Items) == 0 }

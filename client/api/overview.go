@@ -2,16 +2,16 @@ package api
 
 // An Overview is what a node knows of one customer, at one moment.
 type Overview struct {
-	Record        Item               `json:"record"`        // the account or contact, with its addresses
-	Account       *Item              `json:"account"`       // of a contact
-	People        Section[Item]      `json:"people"`        // of an account
-	Opportunities Section[Item]      `json:"opportunities"` // the open ones
+	Record        Item               `json:"record"`            // the account or contact, with its addresses
+	Account       *Item              `json:"account,omitempty"` // of a contact
+	People        Section[Item]      `json:"people,omitzero"`   // of an account
+	Opportunities Section[Item]      `json:"opportunities"`     // the open ones
 	Orders        Section[OrderText] `json:"orders"`
 	Invoices      Section[Item]      `json:"invoices"`
-	Balance       []Owed             `json:"balance"`     // one a currency
-	InAll         *Owed              `json:"in_all"`      // of several currencies: in that of the account, else the organisation's own, at the newest rates
-	RatesSince    string             `json:"rates_since"` // the day of the oldest rate that InAll needs
-	Unrated       []string           `json:"unrated"`     // currencies without an exchange rate, so that there is no InAll
+	Balance       []Owed             `json:"balance"`               // one a currency
+	InAll         *Owed              `json:"in_all,omitempty"`      // of several currencies: in that of the account, else the organisation's own, at the newest rates
+	RatesSince    string             `json:"rates_since,omitempty"` // the day of the oldest rate that InAll needs
+	Unrated       []string           `json:"unrated,omitempty"`     // currencies without an exchange rate, so that there is no InAll
 	Cases         Section[Item]      `json:"cases"`
 	Feedback      Section[Item]      `json:"feedback"`
 	Activities    Section[Item]      `json:"activities"` // activities, the latest first

@@ -25,7 +25,7 @@ type People struct {
 // A Forgetting asks for the erasure of a person.
 type Forgetting struct {
 	Of      []string `json:"of"` // contacts and leads, "entity:id" each
-	Reason  string   `json:"reason"`
+	Reason  string   `json:"reason,omitempty"`
 	Preview bool     `json:"preview,omitempty"` // only say what would be done
 	Force   bool     `json:"force,omitempty"`   // also if something is under way with the person
 }
@@ -65,4 +65,10 @@ type RetentionDue struct {
 	Count  int        `json:"count"`
 	Held   int        `json:"held"` // records that another rule keeps
 	First  []Somebody `json:"first"`
+}
+
+// A RetentionPreview says what the retention rules would do now, whether they are active or not.
+type RetentionPreview struct {
+	Items  []RetentionDue `json:"items"`
+	Broken []string       `json:"broken"` // rules that name an entity or field that does not exist
 }

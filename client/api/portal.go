@@ -12,3 +12,16 @@ type CustomerText struct {
 	ID   string `json:"id"` // of the contact
 	Name string `json:"name"`
 }
+
+// A PortalSignInRequest has the secret of a link, or an e-mail address and a password.
+type PortalSignInRequest struct {
+	Link     string `json:"link,omitempty"`
+	Email    string `json:"email,omitempty"`
+	Password string `json:"password,omitempty" format:"password"`
+}
+
+// A LinkRequest asks for a sign-in link by e-mail.
+type LinkRequest struct {
+	Email    string `json:"email"`
+	Language string `json:"language,omitempty"`
+}

@@ -52,3 +52,10 @@ func RecordError(code crm.Code) bool {
 		crm.CodeTampered,
 	}, code)
 }
+
+// Codes of errors in the use of HTTP.
+const (
+	CodeMethod    crm.Code = "method_not_allowed"     // the path exists, but not with this method
+	CodeMediaType crm.Code = "unsupported_media_type" // the body is not application/json
+	CodeLoad      crm.Code = "too_much_load"          // the caller has exceeded the rate limit
+)

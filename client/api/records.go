@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/json"
+	"iter"
 	"maps"
 	"slices"
 	"unicode/utf8"
@@ -24,4 +26,23 @@ func (f Fields) Validate() error {
 		}
 	}
 	return nil
+}
+
+// JSON yields the fields by name, each value as JSON. A value that does not encode is yielded as
+// invalid JSON, which no field accepts.
+func (f Fields) JSON() iter.Seq2[string, json.RawMessage] {
+	return func(yield func(string, json.RawMessage) bool) {
+		for _, name := range slices.Sorted(maps.Keys(f)) {
+			raw, encoded := f[name].(json.RawMessage)
+			if !encoded {
+				var err error
+				if raw, err = json.Marshal(f[name]); err != nil {
+					raw = json.RawMessage("?")
+				}
+			}
+			if !yield(name, raw) {
+				return
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -88,4 +89,20 @@ const (
 // Holds reports whether the fleet is as planned, and nobody is known to be served worse than predicted.
 func (r RolloutReport) Holds() bool {
 	return len(r.Drift) == 0 && !slices.ContainsFunc(r.Lines, func(l RolloutLine) bool { return l.Finding == Slower || l.Finding == Unserved })
+}
+
+// DefaultHold is how long each step of a traffic shift is watched by default. Clients cache a
+// discovery response for as long.
+const DefaultHold = 30 * time.Second
+
+// A RollbackRequest returns the fleet to where the last rollout started.
+type RollbackRequest struct {
+	Hold   *Duration `json:"hold,omitempty" doc:"How long each step of a traffic shift is watched; 30s by default, at most 24h"`
+	DryRun bool      `json:"dry_run,omitempty" doc:"Only validate"`
+}
+
+// A RolloutRequest applies a plan.
+type RolloutRequest struct {
+	Plan json.RawMessage `json:"plan"` // a planfile.Plan
+	RollbackRequest
 }

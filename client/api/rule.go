@@ -34,3 +34,9 @@ type RuleApplied struct {
 	Kept    int    `json:"kept"`           // that keep theirs, because with the new one they would break a rule
 	Next    string `json:"next,omitempty"` // cursor to go on with; "" at the end
 }
+
+// An ApplyRuleRequest asks to recompute a field for the next page of records.
+type ApplyRuleRequest struct {
+	Name   string `json:"name" doc:"Of an active rule that computes a field"`
+	Cursor string `json:"cursor,omitempty" doc:"next of the previous response"`
+}

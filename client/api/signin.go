@@ -16,3 +16,23 @@ type SessionText struct {
 	May       []string   `json:"may,omitempty"`       // of this session: what of an administrator's work is his: administer (all rights), audit, approve (emergencies) and erase (persons)
 	Owes      string     `json:"owes,omitempty"`      // set_up or confirm: nothing else is served before he has added, or shown, more than a password
 }
+
+// A Proof authenticates a user: an e-mail address and a password, with a code if the account has a
+// second factor, or the response of a passkey.
+type Proof struct {
+	Email    string `json:"email,omitempty"`
+	Password string `json:"password,omitempty" format:"password"`
+	Code     string `json:"code,omitempty" doc:"A one-time code or a recovery code"`
+	Passkey  Opaque `json:"passkey,omitempty" doc:"The credential that the browser's WebAuthn API returned"`
+}
+
+// A SignInRequest is a proof, or an invitation with a new password.
+type SignInRequest struct {
+	Proof
+	Invitation string `json:"invitation,omitempty"`
+}
+
+// A PasswordRequest sets a password.
+type PasswordRequest struct {
+	Password string `json:"password" format:"password"`
+}

@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // rolloutFlags are those of the commands that begin a rollout.
@@ -25,7 +24,7 @@ type rolloutFlags struct {
 }
 
 func (r *rolloutFlags) register(f *pflag.FlagSet) {
-	f.DurationVar(&r.Hold, "hold", httpapi.DefaultHold, "how long the nodes are watched with 10, 50 and 100 % of the clients")
+	f.DurationVar(&r.Hold, "hold", api.DefaultHold, "how long the nodes are watched with 10, 50 and 100 % of the clients")
 	f.BoolVar(&r.DryRun, "dry-run", false, "check everything and show the steps, but begin nothing")
 	f.BoolVar(&r.detach, "detach", false, "return at once; the masters go on")
 	f.StringVar(&r.bundles, "bundles", ".", "directory for the bundles of new sites")

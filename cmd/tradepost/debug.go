@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
@@ -41,8 +41,8 @@ works while the node is down.`,
 	cmd.Flags().StringVar(&out, "out", "", "file to write (default: tradepost-debug-TIME.tar.gz)")
 	cmd.Flags().DurationVar(&duration, "duration", 10*time.Second, "how long to profile the processor, between two scrapes of the metrics")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if duration <= 0 || duration > httpapi.MaxProfile {
-			return usage("--duration", "%s is not above 0s and at most %s", duration, httpapi.MaxProfile)
+		if duration <= 0 || duration > api.MaxProfile {
+			return usage("--duration", "%s is not above 0s and at most %s", duration, api.MaxProfile)
 		}
 		s, err := c.settings(&sf, cmd.Flags())
 		if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 type decommissionedText struct {
@@ -58,7 +57,7 @@ nothing that is entered from then on. Ask a master.`,
 			return err
 		}
 		if !removed {
-			if _, err := cl.Patch(ctx, "node", it.ID, it.Token, api.Fields{"status": "removed"}, client.Wait(httpapi.MaxWait)); err != nil {
+			if _, err := cl.Patch(ctx, "node", it.ID, it.Token, api.Fields{"status": "removed"}, client.Wait(api.MaxWait)); err != nil {
 				return err
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/records"
@@ -70,7 +71,7 @@ type desk struct {
 	failAt  int // the commit, counted from 1, that is refused as by a node that went away; 0: none
 	unready error
 	offline bool // outcomes are not known; set before any command runs
-	links   []api.WanLink
+	links   []api.SimulatedLink
 }
 
 func newDesk(tb testing.TB) *desk {
@@ -104,7 +105,11 @@ func (d *desk) serve() {
 	must(d.tb, tokens.Add("test", "ana", token, noon))
 	d.token = filepath.Join(d.tb.TempDir(), "token")
 	must(d.tb, os.WriteFile(d.token, []byte(token+"\n"), 0o600))
-	core := app.New(app.Config{Node: d, Audit: d.audit, Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
+	keys, err := keyring.Open(keyring.Config{Now: d.clock})
+	must(d.tb, err)
+	must(d.tb, keys.Grow())
+	core := app.New(app.Config{Node: d, Self: deskNode, Audit: d.audit, Watch: d.watch, Keys: keys, Logger: slog.New(slog.DiscardHandler),
+		Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
 	work, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), Node: core.Trusted(app.Job), Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		Replace: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }, MinFree: 1})
 	must(d.tb, err)
@@ -114,12 +119,9 @@ func (d *desk) serve() {
 	d.tb.Cleanup(func() { cancel(); running.Wait() })
 	sessions, err := auth.LoadSessions(d.tb.TempDir(), time.Hour, time.Hour)
 	must(d.tb, err)
-	keys, err := keyring.Open(keyring.Config{Now: d.clock})
-	must(d.tb, err)
-	must(d.tb, keys.Grow())
+	gate := identity.New(identity.Config{Node: core.Trusted(app.SignIn), Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
 	s, err := httpapi.New(httpapi.Config{
-		Jobs: work, Tokens: tokens, Gate: identity.New(identity.Config{Node: core.Trusted(app.SignIn), Sessions: sessions, Passwords: auth.InsecureTestPasswords(), Now: d.clock}), Audit: d.audit, Watch: d.watch, Sign: d.sign, Keys: keys,
-		App: core, Self: deskNode, Role: "replica", Registry: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), Now: d.clock,
+		App: core, Jobs: work, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Gate: gate}), Sign: d.sign, Registry: prometheus.NewRegistry(),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
 		Status: func(context.Context) (any, error) {
 			s := server.Status{Role: "replica", Site: d.site, Node: deskNode, Ready: true, Head: 12, ReplicaStatus: &server.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
@@ -158,16 +160,16 @@ func (d *desk) serve() {
 	ts := httptest.NewServer(s)
 	d.tb.Cleanup(ts.Close)
 	d.url = ts.URL
-	d.links = []api.WanLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024}}
+	d.links = []api.SimulatedLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024}}
 }
 
 // sign signs what the node tells, as a member that signer names.
 func (d *desk) sign(text string) ([]byte, error) { return d.signer.State(text) }
 
-func (d *desk) wan(context.Context) ([]api.WanLink, error) {
+func (d *desk) wan(context.Context) ([]api.SimulatedLink, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return append([]api.WanLink(nil), d.links...), nil
+	return append([]api.SimulatedLink(nil), d.links...), nil
 }
 
 func (d *desk) cut(cut bool) func(context.Context, string) error {

@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // A waitFlag says whether an edit waits for the master.
@@ -30,7 +29,7 @@ func (f waitFlag) time(timeout time.Duration) (client.Wait, error) {
 	case "":
 		return 0, nil
 	case "decided":
-		return client.Wait(min(timeout*9/10, httpapi.MaxWait)), nil
+		return client.Wait(min(timeout*9/10, api.MaxWait)), nil
 	}
 	return 0, usage("--wait", "%q is not known; write --wait decided", string(f))
 }

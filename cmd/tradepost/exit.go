@@ -24,7 +24,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // The exit codes. Scripts rely on them: never renumber.
@@ -112,14 +111,14 @@ var exitCodes = map[crm.Code]int{
 	api.CodeUnreadable:     exitFailed,
 	codeUnanswered:         exitDeadline,
 
-	httpapi.CodeTooMuch:   exitDenied,
-	httpapi.CodeLoad:      exitDeadline,
-	httpapi.CodeMethod:    exitFailed,
-	httpapi.CodeMediaType: exitFailed,
-	codeUsage:             exitUsage,
-	codeAttention:         exitAttention,
-	codeRows:              exitFailed,
-	codeUnfit:             exitFailed,
+	app.CodeTooMuch:   exitDenied,
+	api.CodeLoad:      exitDeadline,
+	api.CodeMethod:    exitFailed,
+	api.CodeMediaType: exitFailed,
+	codeUsage:         exitUsage,
+	codeAttention:     exitAttention,
+	codeRows:          exitFailed,
+	codeUnfit:         exitFailed,
 }
 
 // The codes that only this program knows.

@@ -12,7 +12,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 func (c *cli) leadCommand() *cobra.Command {
@@ -51,8 +50,8 @@ converted meanwhile gets the same records, not others.`,
 	f.StringVar(&to.Contact, "contact", "", "id of the contact that the lead is, or new")
 	f.BoolVar(&to.NoDeal, "no-opportunity", false, "make no opportunity")
 	wait.register(cmd)
-	complete(cmd, "account", httpapi.Another)
-	complete(cmd, "contact", httpapi.Another)
+	complete(cmd, "account", api.NewRecord)
+	complete(cmd, "contact", api.NewRecord)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return c.convert(cmd.Context(), args[0], args[1:], to, &wait)
 	}

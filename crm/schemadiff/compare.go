@@ -86,7 +86,7 @@ func changeOf(entity, field string, was, now Members) Change {
 		c.Action = "restore"
 	}
 	delete(diff, "retired")
-	for _, name := range slices.Concat(entityMembers, fieldMembers) {
+	for _, name := range slices.Concat(EntityMembers, FieldMembers) {
 		raw, ok := diff[name]
 		delete(diff, name) // some names are in both lists
 		switch {

@@ -48,8 +48,8 @@ func (m Members) Set(name string, v any) {
 
 // What a design may say. Numbers are chosen, and indexes follow from the fields.
 var (
-	entityMembers = []string{"label", "plural", "home", "parent", "owned", "delete", "title", "layout", "translations", "retired"}
-	fieldMembers  = []string{"label", "kind", "target", "required", "unique", "indexed", "search", "default", "options", "moves", "series",
+	EntityMembers = []string{"label", "plural", "home", "parent", "owned", "delete", "title", "layout", "translations", "retired"}
+	FieldMembers  = []string{"label", "kind", "target", "required", "unique", "indexed", "search", "default", "options", "moves", "series",
 		"scale", "money", "max", "policy", "immutable", "read_only", "aliases", "retired"}
 )
 
@@ -67,7 +67,7 @@ func (e *Entity) UnmarshalJSON(b []byte) (err error) {
 			return within(e.Name, err)
 		}
 	}
-	return e.Want.known(e.Name, entityMembers)
+	return e.Want.known(e.Name, EntityMembers)
 }
 
 // UnmarshalJSON reads the flat object.
@@ -75,7 +75,7 @@ func (f *Field) UnmarshalJSON(b []byte) (err error) {
 	if f.Name, f.Want, err = flat(b, "a field"); err != nil {
 		return err
 	}
-	return f.Want.known(f.Name, fieldMembers)
+	return f.Want.known(f.Name, FieldMembers)
 }
 
 func flat(b []byte, what string) (name string, m Members, err error) {
@@ -108,11 +108,11 @@ func (e Entity) MarshalJSON() ([]byte, error) {
 	if len(e.Fields) > 0 {
 		last.Set("fields", e.Fields)
 	}
-	return object(e.Name, e.Want, entityMembers, last), nil
+	return object(e.Name, e.Want, EntityMembers, last), nil
 }
 
 // MarshalJSON writes the flat object, the name first.
-func (f Field) MarshalJSON() ([]byte, error) { return object(f.Name, f.Want, fieldMembers, nil), nil }
+func (f Field) MarshalJSON() ([]byte, error) { return object(f.Name, f.Want, FieldMembers, nil), nil }
 
 func object(name string, want Members, order []string, last Members) []byte {
 	first := Members{}

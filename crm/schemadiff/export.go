@@ -21,13 +21,13 @@ func Export(s *crm.Schema, base []*crm.Entity) Design {
 			old = base[i]
 			was = membersOf(old)
 		}
-		x := Entity{Name: e.Name, Want: sayable(differ(was, membersOf(e)), entityMembers)}
+		x := Entity{Name: e.Name, Want: sayable(differ(was, membersOf(e)), EntityMembers)}
 		for _, f := range e.Fields {
 			was := Members{}
 			if i := slices.IndexFunc(old.Fields, func(b *crm.Field) bool { return b.Name == f.Name }); i >= 0 {
 				was = membersOf(old.Fields[i])
 			}
-			if want := sayable(differ(was, membersOf(f)), fieldMembers); len(want) > 0 {
+			if want := sayable(differ(was, membersOf(f)), FieldMembers); len(want) > 0 {
 				x.Fields = append(x.Fields, Field{f.Name, want})
 			}
 		}
@@ -40,9 +40,9 @@ func Export(s *crm.Schema, base []*crm.Entity) Design {
 
 // Of returns the design that makes e anew, with all its fields.
 func Of(e *crm.Entity) Entity {
-	out := Entity{Name: e.Name, Want: sayable(membersOf(e), entityMembers)}
+	out := Entity{Name: e.Name, Want: sayable(membersOf(e), EntityMembers)}
 	for _, f := range e.Fields {
-		out.Fields = append(out.Fields, Field{f.Name, sayable(membersOf(f), fieldMembers)})
+		out.Fields = append(out.Fields, Field{f.Name, sayable(membersOf(f), FieldMembers)})
 	}
 	return out
 }

@@ -16,6 +16,7 @@ import (
 type Entry struct {
 	Time    time.Time      // to the millisecond
 	Actor   string         // who; "" if nobody was recognised
+	Kind    string         // category for readers of the log, such as "look" or "edit"; "": routine
 	Action  string         // what: "list", "account.patch"
 	Way     string         // the route or command by which it came
 	Entity  string         // of the records
@@ -35,6 +36,7 @@ func (e *Entry) AppendLine(dst []byte) []byte {
 	dst = append(dst, `{"time":"`...)
 	dst = append(e.Time.UTC().AppendFormat(dst, timeLayout), '"')
 	dst = appendText(dst, `,"actor":`, e.Actor)
+	dst = appendText(dst, `,"kind":`, e.Kind)
 	dst = appendText(dst, `,"action":`, e.Action)
 	dst = appendText(dst, `,"way":`, e.Way)
 	dst = appendText(dst, `,"entity":`, e.Entity)
@@ -92,15 +94,15 @@ func appendText(dst []byte, key, s string) []byte {
 // ParseLine reads what AppendLine wrote.
 func ParseLine(line []byte) (Entry, error) {
 	var in struct {
-		Time                                                 time.Time
-		Actor, Action, Way, Entity, Request, Outcome, Reason string
-		Records                                              []string
-		Rows                                                 int
+		Time                                                       time.Time
+		Actor, Kind, Action, Way, Entity, Request, Outcome, Reason string
+		Records                                                    []string
+		Rows                                                       int
 	}
 	if err := json.Unmarshal(line, &in); err != nil {
 		return Entry{}, fmt.Errorf("read audit entry: %w", err)
 	}
-	e := Entry{Time: in.Time, Actor: in.Actor, Action: in.Action, Way: in.Way, Entity: in.Entity, Rows: in.Rows, Request: in.Request, Outcome: in.Outcome, Reason: in.Reason}
+	e := Entry{Time: in.Time, Actor: in.Actor, Kind: in.Kind, Action: in.Action, Way: in.Way, Entity: in.Entity, Rows: in.Rows, Request: in.Request, Outcome: in.Outcome, Reason: in.Reason}
 	for _, text := range in.Records {
 		id, err := crm.ParseRecordID(text)
 		if err != nil {

@@ -17,14 +17,14 @@ import (
 // again, are one run. An entry of a record that was seen before is about 16 bytes.
 
 // A kind is what most entries have in common with earlier ones.
-type kind struct{ actor, action, way, entity, outcome, reason string }
+type kind struct{ actor, category, action, way, entity, outcome, reason string }
 
 func kindOf(e *Entry) kind {
-	return kind{e.Actor, e.Action, e.Way, e.Entity, e.Outcome, e.Reason}
+	return kind{e.Actor, e.Kind, e.Action, e.Way, e.Entity, e.Outcome, e.Reason}
 }
 
-func (k *kind) fields() [6]*string {
-	return [6]*string{&k.actor, &k.action, &k.way, &k.entity, &k.outcome, &k.reason}
+func (k *kind) fields() [7]*string {
+	return [7]*string{&k.actor, &k.category, &k.action, &k.way, &k.entity, &k.outcome, &k.reason}
 }
 
 // printSize is the length of a print in bytes.
@@ -153,7 +153,7 @@ func (u *unpacker) entry(e *Entry) (print uint32, err error) {
 	u.time += u.varint()
 	k := u.kind()
 	e.Time = time.UnixMilli(u.time).UTC()
-	e.Actor, e.Action, e.Way, e.Entity, e.Outcome, e.Reason = k.actor, k.action, k.way, k.entity, k.outcome, k.reason
+	e.Actor, e.Kind, e.Action, e.Way, e.Entity, e.Outcome, e.Reason = k.actor, k.category, k.action, k.way, k.entity, k.outcome, k.reason
 	e.Rows = int(u.varint())
 	same := u.uvarint(uint64(len(u.request)))
 	rest := u.take(u.uvarint(math.MaxInt32))

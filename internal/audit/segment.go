@@ -19,7 +19,7 @@ import (
 // a batch that has no entries but the tree before it, so that the segments before
 // can be taken away and the heads still be checked.
 const (
-	segmentMagic  = "TPWITN\x00\x01"
+	segmentMagic  = "TPWITN\x00\x02"
 	segmentSuffix = ".log"
 	batchHeader   = 12      // bytes: length, checksum of the bytes, checksum of these two
 	maxBatch      = 1 << 30 // bytes

@@ -50,16 +50,16 @@ func (c *Cluster) Between(a, b string, fault func(a, b string) error) error {
 // wan gives the nodes' HTTP API power over the WAN.
 func (c *Cluster) wan() *httpapi.Wan {
 	return &httpapi.Wan{
-		Links: func(context.Context) ([]api.WanLink, error) { return c.links(), nil },
+		Links: func(context.Context) ([]api.SimulatedLink, error) { return c.links(), nil },
 		Cut:   func(_ context.Context, site string) error { return c.Cut(site) },
 		Heal:  func(_ context.Context, site string) error { return c.Heal(site) },
 	}
 }
 
-func (c *Cluster) links() []api.WanLink {
-	var out []api.WanLink
+func (c *Cluster) links() []api.SimulatedLink {
+	var out []api.SimulatedLink
 	for _, l := range c.net.Links() {
-		out = append(out, api.WanLink{A: l.A, B: l.B, RTTMillis: millis(l.RTT), Cut: l.CutAB || l.CutBA, Bytes: l.BytesAB + l.BytesBA})
+		out = append(out, api.SimulatedLink{A: l.A, B: l.B, RTTMillis: millis(l.RTT), Cut: l.CutAB || l.CutBA, Bytes: l.BytesAB + l.BytesBA})
 	}
 	return out
 }

@@ -81,7 +81,7 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 	})
 }
 
-func bytesOf(links []api.WanLink, city string) (n int64) {
+func bytesOf(links []api.SimulatedLink, city string) (n int64) {
 	for _, l := range links {
 		if strings.EqualFold(l.A, city) || strings.EqualFold(l.B, city) {
 			n += l.Bytes

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -57,7 +58,7 @@ var (
 // there is. A token is its actor.
 func newRightsSite(t *testing.T, more ...crm.Request) *matrix {
 	m := &matrix{ids: map[string]crm.RecordID{}, rights: map[string]map[string]crm.Op{}, leaks: map[string]int{}}
-	m.site = newSite(t, func(c *Config) {
+	m.site = newSite(t, func(c *setup) {
 		c.Authenticate = func(h string) (string, error) { return strings.TrimPrefix(h, "Bearer "), nil }
 	})
 	for _, req := range append(catalog.Roles("system"), more...) {
@@ -83,7 +84,7 @@ func newMatrix(t *testing.T) *matrix {
 	_, body := m.ask("system", "GET", `/api/v1/user?filter=name+%3D%3D+"sales"`, "")
 	var users struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(body), &users))
-	_, err := m.server.readAs(t.Context(), "system", crm.Demand{}, func(rd *store.Reader) error { m.schema = rd.Schema(); return nil })
+	_, err := m.server.cfg.App.Read(t.Context(), app.Caller{Actor: "system"}, app.Local, func(rd *store.Reader) error { m.schema = rd.Schema(); return nil })
 	must(t, err)
 	for _, e := range catalog.Entities() {
 		m.fill(t, m.schema.Entity(e.Name), users.Items[0].ID)
@@ -730,7 +731,7 @@ func TestRights_TheNodeItself(t *testing.T) {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q]}`, role, role, role), 201)
 	}
 	for _, r := range m.server.routes() {
-		if !r.whole {
+		if r.allow != admins {
 			continue
 		}
 		path := strings.NewReplacer("{node}", "3", "{id}", "3").Replace(r.path)
@@ -738,9 +739,9 @@ func TestRights_TheNodeItself(t *testing.T) {
 			t.Errorf("%s %s: %d %s", r.method, path, status, answer)
 		}
 		status, answer := m.ask("admin@example.com", r.method, path, "{}")
-		if opening[r.method+" "+r.path] != strings.Contains(answer, `"code":"step_up_required"`) {
+		if r.has(recentLogin) != strings.Contains(answer, `"code":"step_up_required"`) {
 			t.Errorf("%s %s with an admin's token: %s", r.method, path, answer)
-		} else if status == http.StatusForbidden && !opening[r.method+" "+r.path] {
+		} else if status == http.StatusForbidden && !r.has(recentLogin) {
 			t.Errorf("%s %s for an admin: %s", r.method, path, answer)
 		}
 	}

@@ -4,12 +4,12 @@ import (
 	"crypto/rand"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // It is noon of Saturday, 2026-11-21, in London, and 21:00 in Tokyo.
@@ -118,15 +118,13 @@ func TestAgenda_ReadsWhatIsOpen(t *testing.T) {
 			ops = nil
 		}
 	}
-	_, err := s.Read(t.Context(), crm.Demand{}, func(rd *store.Reader) error {
-		a := agenda{rd: rd, now: noon, days: agendaDays, zone: time.UTC}
-		for _, d := range duties {
-			must(t, a.add(d.what, d.entity, d.by, d.where))
-		}
-		if len(a.out) != 20 || a.scanned > 40 {
-			t.Errorf("%d duties found in %d records; want 10 tasks and 10 reminders in about as many", len(a.out), a.scanned)
-		}
-		return nil
-	})
+	c := &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "ana"}, Demand: app.Local}
+	found, err := app.Query(t.Context(), c, func(rd *app.Reader) (api.Items[api.Duty], error) { return sales.Agenda(rd, sales.AgendaInput{}) })
 	must(t, err)
+	if len(found.Items) != 20 || c.Scanned > 40 {
+		t.Errorf("%d duties found in %d records; want 10 tasks and 10 reminders in about as many", len(found.Items), c.Scanned)
+	}
 }
+
+// maxAgenda is how many late items of one kind an agenda has.
+const maxAgenda = 200

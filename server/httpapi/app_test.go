@@ -16,7 +16,7 @@ func appFiles() fstest.MapFS {
 }
 
 func TestApp(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.Web, cfg.Rand = appFiles(), constant{} })
+	s := newSite(t, func(cfg *setup) { cfg.Web, cfg.Core.Rand = appFiles(), constant{} })
 	page := []string{`content="paWlpaWlpaWlpaWlpaWlpQ"`}
 	brotli := map[string]string{"Accept-Encoding": "gzip, deflate, br, zstd"}
 	for _, sc := range []scenario{
@@ -40,7 +40,7 @@ func TestApp(t *testing.T) {
 
 // TestApp_Policy: only style sheets that bear the page's word count, and only of that page.
 func TestApp_Policy(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.Web, cfg.Rand = appFiles(), constant{} })
+	s := newSite(t, func(cfg *setup) { cfg.Web, cfg.Core.Rand = appFiles(), constant{} })
 	for path, want := range map[string]string{
 		"/app/":         "style-src 'self' 'nonce-paWlpaWlpaWlpaWlpaWlpQ'; ",
 		"/app/icon.svg": "style-src 'self'; ",
@@ -54,6 +54,6 @@ func TestApp_Policy(t *testing.T) {
 }
 
 func TestApp_NotBuilt(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.Web = fstest.MapFS{".keep": {}} })
+	s := newSite(t, func(cfg *setup) { cfg.Web = fstest.MapFS{".keep": {}} })
 	s.run(t, scenario{name: "start", method: "GET", path: "/app/", anonymous: true, status: 404, code: "not_found", want: []string{"built without the browser app"}})
 }

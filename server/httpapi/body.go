@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
 // A member is one name and value of a JSON object, in the order of the text.
@@ -28,7 +27,7 @@ type member struct {
 func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
 	if ct := r.Header.Get("Content-Type"); ct != "" {
 		if media, _, err := mime.ParseMediaType(ct); err != nil || media != "application/json" {
-			return nil, &crm.Error{Code: CodeMediaType, Item: "Content-Type", Message: fmt.Sprintf("%.60q is not application/json", ct)}
+			return nil, &crm.Error{Code: api.CodeMediaType, Item: "Content-Type", Message: fmt.Sprintf("%.60q is not application/json", ct)}
 		}
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, api.MaxBody))
@@ -53,15 +52,6 @@ func parseObject(body []byte) ([]member, error) {
 	if body[w.at] != '{' {
 		return nil, app.Invalid("body", "want a JSON object")
 	}
-	return w.object(1)
-}
-
-// members reads a part of a body that was read by readObject.
-func members(item string, raw json.RawMessage) ([]member, error) {
-	if len(raw) == 0 || raw[0] != '{' {
-		return nil, app.Invalid(item, "want a JSON object")
-	}
-	w := walker{text: raw}
 	return w.object(1)
 }
 
@@ -197,51 +187,4 @@ func halfSurrogate(quoted []byte) bool {
 		}
 	}
 	return high
-}
-
-// A shape maps the names that a body of fixed shape may have to where their
-// values go: *string, *bool, *[]string, *[]json.RawMessage or *json.RawMessage.
-type shape map[string]any
-
-// fill reads the members into the shape and refuses a name that is not in it.
-func (s shape) fill(in []member) error {
-	for _, m := range in {
-		into, ok := s[m.name]
-		if !ok {
-			return &crm.Error{Code: crm.CodeUnknownField, Item: m.name, Message: "no such member" + query.Suggest(m.name, names(s))}
-		}
-		if raw, ok := into.(*json.RawMessage); ok {
-			*raw = m.raw
-			continue
-		}
-		if json.Unmarshal(m.raw, into) != nil || string(m.raw) == "null" {
-			return app.Invalid(m.name, "want %s", wanted(into))
-		}
-	}
-	return nil
-}
-
-func wanted(into any) string {
-	switch into.(type) {
-	case *string:
-		return "a text"
-	case *bool:
-		return "true or false"
-	case *int:
-		return "a whole number"
-	case *api.Duration:
-		return `a time such as "10s"`
-	case *[]string:
-		return "a list of texts"
-	}
-	return "a list"
-}
-
-// readShape reads a body of fixed shape.
-func readShape(w http.ResponseWriter, r *http.Request, s shape) error {
-	in, err := readObject(w, r)
-	if err != nil {
-		return err
-	}
-	return s.fill(in)
 }

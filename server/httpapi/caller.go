@@ -1,75 +1,132 @@
 package httpapi
 
 import (
-	"context"
+	"cmp"
+	"encoding/hex"
+	"errors"
 	"net"
 	"net/http"
-	"sync"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// A Caller is the authenticated sender of a request.
-type Caller struct {
+// A caller is the authenticated sender of a request.
+type caller struct {
 	app.Caller
-	Address string // IP address; "": unknown
-
-	owes  identity.Debt // what the session lacks
-	still func() error  // see Server.still
+	owes identity.Debt // what the session lacks
 }
 
-// askAgain is how often it is asked whether somebody may still have what is being made for him.
-const askAgain = 500 * time.Millisecond
-
-// while runs what takes long to answer. If the caller may not have it any more its context ends, and
-// while returns why. It asks in a transaction of its own, so it must not be called in one.
-func (c Caller) while(ctx context.Context, make func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		tick := time.NewTicker(askAgain)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
-			if err := c.still(); err != nil {
-				cancel(err)
-				return
-			}
-		}
-	})
-	err := make(ctx)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		err = cause
+// admit returns the caller if they may use the route. With an error, it may still name the actor.
+// active is false when a request in progress is checked again, which keeps no session alive.
+func (s *Server) admit(rt *route, r *http.Request, active bool) (c caller, err error) {
+	authenticate := s.staffOf
+	if rt.under == portalPath {
+		authenticate = s.customerOf
 	}
-	cancel(nil)
-	asking.Wait()
-	return err
+	if c, err = authenticate(r, active); err != nil {
+		if _, ok := errors.AsType[*crm.Error](err); ok {
+			return c, err // the node cannot tell now who is calling
+		}
+		return c, unauthorized(err)
+	}
+	if rt.allow != signingIn {
+		if err := c.owes.Err(); err != nil {
+			return c, err
+		}
+	}
+	if !rt.has(whileLocked) && s.cfg.Locked != nil {
+		if err := s.cfg.Locked(); err != nil {
+			return c, err
+		}
+	}
+	if access.IsCustomer(c.Actor) && rt.allow != customers {
+		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this is for people who work here"}
+	}
+	if rt.allow != admins {
+		return c, nil
+	}
+	if limited, err := s.cfg.App.Limited(r.Context(), c.Actor); limited || err != nil {
+		return c, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this is for who has all rights: ask an administrator"}))
+	}
+	switch {
+	case rt.has(recentLogin): // a stolen token must not be enough to set a password
+		return c, c.RequireRecentLogin(s.now())
+	case rt.method != http.MethodGet || rt.audit == app.AuditExport:
+		return c, c.RequireRecentSession(s.now())
+	}
+	return c, nil
+}
+
+// recheck returns an error if the caller of a request in progress would no longer be admitted.
+func (s *Server) recheck(rt *route, r *http.Request) error {
+	c, err := s.admit(rt, r, false)
+	if err != nil {
+		return err
+	}
+	return s.cfg.App.CheckAccess(r.Context(), c.Actor)
+}
+
+// unauthorized makes a refusal of credentials one code, whatever refused them.
+func unauthorized(err error) error {
+	e := crm.Error{Code: crm.CodeUnauthorized, Item: "Authorization", Message: "these credentials are not accepted"}
+	if a, ok := errors.AsType[*auth.Error](err); ok {
+		e.Item, e.Message = a.Code, a.Msg
+	}
+	return &e
 }
 
 // headerUnattended marks a request that a page makes by itself, with nobody before it: it keeps no session alive.
 const headerUnattended = "Tradepost-Unattended"
 
-// callerOf returns who asks, or has asked and is still being answered.
-func (s *Server) callerOf(r *http.Request, asks bool) (Caller, error) {
-	c := Caller{Caller: app.Caller{Channel: app.API}, Address: addressOf(r)}
-	var err error
-	if secret := cookie(r, cookieSession); secret != "" && s.cfg.Gate != nil && r.Header.Get("Authorization") == "" {
-		who, x, debt, err := s.cfg.Gate.Who(r.Context(), secret, asks && r.Header.Get(headerUnattended) == "")
+// staffOf authenticates a request by its session cookie or its token.
+func (s *Server) staffOf(r *http.Request, active bool) (caller, error) {
+	c, gate := caller{Caller: app.Caller{Channel: app.API}}, s.cfg.Accounts.Gate
+	if secret := cookie(r, cookieSession); secret != "" && gate != nil && r.Header.Get("Authorization") == "" {
+		who, x, debt, err := gate.Who(r.Context(), secret, active && r.Header.Get(headerUnattended) == "")
 		c.Actor, c.Session, c.AuthenticatedAt, c.owes = who.Email, x.ID, x.Confirmed, debt
 		return c, err
 	}
+	var err error
 	c.Actor, err = s.bearer(r)
-	if err == nil && s.cfg.Gate != nil && access.Asks(c.Actor) {
-		c.AuthenticatedAt, err = s.cfg.Gate.Proved(r.Context(), c.Actor, s.now().Add(-app.RecentLogin))
+	if err == nil && gate != nil && access.Asks(c.Actor) {
+		c.AuthenticatedAt, err = gate.Proved(r.Context(), c.Actor, s.now().Add(-app.RecentLogin))
 	}
 	return c, err
+}
+
+// customerOf authenticates a request to the portal.
+func (s *Server) customerOf(r *http.Request, active bool) (caller, error) {
+	who, x, err := s.cfg.Accounts.Portal.Who(r.Context(), cookie(r, cookieCustomer), active)
+	if err != nil {
+		return caller{}, err
+	}
+	return caller{Caller: app.Caller{Actor: access.CustomerActor(who.ID), Channel: app.Portal, Session: x.ID, AuthenticatedAt: x.Confirmed}}, nil
+}
+
+// bearer returns whom a token is of: whom this node has given it, or the connector that has it.
+// An error may name a connector, too, which then may not ask.
+func (s *Server) bearer(r *http.Request) (actor string, err error) {
+	header := r.Header.Get("Authorization")
+	actor, err = s.cfg.Authenticate(header)
+	if auth.CodeOf(err) != auth.CodeTokenUnknown {
+		return actor, err
+	}
+	hash, herr := auth.HashAuthorization(header)
+	if herr != nil {
+		return "", err
+	}
+	name, refused, cerr := s.cfg.Accounts.Connector(r.Context(), hex.EncodeToString(hash[:]), addressOf(r))
+	if refused != "" {
+		s.metrics.connectors.WithLabelValues(string(refused)).Inc()
+	}
+	if name == "" {
+		return "", cmp.Or(cerr, err)
+	}
+	return name, cerr
 }
 
 // addressOf returns the IP address of who asks, "" if it is unknown.

@@ -113,7 +113,7 @@ func TestChanges_Overflow(t *testing.T) {
 }
 
 func TestChanges_Heartbeat(t *testing.T) {
-	s := newSite(t, func(c *Config) { c.Heartbeat = time.Millisecond })
+	s := newSite(t, func(c *setup) { c.Heartbeat = time.Millisecond })
 	l := s.listen(t, "/api/v1/changes", "")
 	l.want("ready {}")
 	l.want("comment")

@@ -19,15 +19,16 @@ func strictly(t *testing.T, m *matrix) {
 	t.Helper()
 	tokens, err := auth.LoadTokens(t.TempDir())
 	must(t, err)
-	m.server.cfg.Uses, err = auth.LoadUses(t.TempDir())
+	m.setup.Access.Uses, err = auth.LoadUses(t.TempDir())
 	must(t, err)
-	m.server.cfg.Authenticate = func(h string) (string, error) {
+	m.setup.Authenticate = func(h string) (string, error) {
 		if actor := strings.TrimPrefix(h, "Bearer "); !strings.HasPrefix(actor, "tp_") {
 			return actor, nil
 		}
 		_, actor, err := tokens.Check(h)
 		return actor, err
 	}
+	m.restart(nil)
 }
 
 // A program is a connector as its program has it.
@@ -81,7 +82,7 @@ func TestConnector(t *testing.T) {
 	strictly(t, m)
 	dir := t.TempDir()
 	log := openAudit(t, dir)
-	m.server.cfg.Audit = log
+	m.restart(func(c *setup) { c.Core.Audit = log })
 	m.do(t, "system", "POST", "/api/v1/account", `{"name":"Acme","territory":"lis","credit_limit":{"amount":"7","currency":"EUR"}}`, 201)
 	m.do(t, "system", "POST", "/api/v1/right", `{"role":"erp","entity":"account","read":"all","only":["name"]}`, 201)
 	d := newProgram(t, m, "erp", `,"roles":["erp"],"addresses":["10.1.0.0/16"]`)
@@ -118,7 +119,7 @@ func TestConnector(t *testing.T) {
 
 	set(`{"started":"2020-01-01T00:00:00Z","idle_days":1}`)
 	d.want(t, "used today", inside, 200, "Acme")
-	m.server.cfg.Uses, _ = auth.LoadUses(t.TempDir()) // as at a node that it has never used
+	m.server.cfg.Accounts.Uses, _ = auth.LoadUses(t.TempDir()) // as at a node that it has never used
 	d.want(t, "idle", inside, 401, "not used here")
 	set(fmt.Sprintf(`{"started":%q}`, m.clock().Format(time.RFC3339)))
 	d.want(t, "started again", inside, 200, "Acme")

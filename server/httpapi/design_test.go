@@ -124,7 +124,7 @@ func (c *crowd) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error
 // TestDesign_atOnce has two admins add a field at once: both get a number.
 func TestDesign_atOnce(t *testing.T) {
 	s := newSite(t, nil)
-	s.server.cfg.App = s.app(&crowd{s.desk, 1}, nil)
+	s.restart(func(c *setup) { c.Core.Node = &crowd{s.desk, 1} })
 	s.run(t, scenario{name: "add", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"contact","fields":[{"name":"badge"}]}]}`, status: 200})
 	e := schemaOf(t, s).Entity("contact")
 	if e.Field("badge") == nil || e.Field("other_0") == nil || e.Field("badge").ID == e.Field("other_0").ID {

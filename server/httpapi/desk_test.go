@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"runtime"
@@ -16,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client"
@@ -23,7 +25,6 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/rule"
-	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -348,14 +349,22 @@ func (d *desk) clock() time.Time {
 // A site is a desk behind a server.
 type site struct {
 	*desk
-	server *Server
+	setup  setup
+	server *checked
 	url    string
 	client *client.Client
 	token  string
 }
 
-// newSite serves a desk; edit may change the server's Config.
-func newSite(tb testing.TB, edit func(*Config)) *site {
+// A setup is what a site's server is made of.
+type setup struct {
+	Config
+	Core   app.Config
+	Access accounts.Service
+}
+
+// newSite serves a desk; edit may change the setup.
+func newSite(tb testing.TB, edit func(*setup)) *site {
 	tb.Helper()
 	d := newDesk(tb)
 	tokens, err := auth.LoadTokens(tb.TempDir())
@@ -363,23 +372,31 @@ func newSite(tb testing.TB, edit func(*Config)) *site {
 	token, err := auth.NewBearer(constant{})
 	must(tb, err)
 	must(tb, tokens.Add("test", "ana", token, noon))
-	cfg := Config{App: d.app(d, nil), Role: "replica", Registry: prometheus.NewRegistry(), Now: d.clock, Logger: slog.New(slog.DiscardHandler),
-		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
-		Status:       func(context.Context) (any, error) { return map[string]string{"site": "Lisbon"}, nil }}
-	if edit != nil {
-		edit(&cfg)
-		cfg.App = d.app(d, cfg.Audit)
-	}
-	s, err := New(cfg)
-	must(tb, err)
-	ts := httptest.NewServer(s)
-	tb.Cleanup(func() { s.stop(); ts.Close() })
-	return &site{desk: d, server: s, url: ts.URL, client: &client.Client{BaseURL: ts.URL, Token: token, HTTP: ts.Client()}, token: token}
+	s := &site{desk: d, token: token, setup: setup{
+		Core: app.Config{Node: d, Now: d.clock, Logger: slog.New(slog.DiscardHandler), Validators: slices.Concat(records.Validators(), reports.Validators())},
+		Config: Config{
+			Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
+			Status:       func(context.Context) (any, error) { return map[string]string{"site": "Lisbon"}, nil }}}}
+	s.restart(edit)
+	ts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.server.ServeHTTP(w, r) }))
+	tb.Cleanup(func() { s.server.stop(); ts.Close() })
+	s.url, s.client = ts.URL, &client.Client{BaseURL: ts.URL, Token: token, HTTP: ts.Client()}
+	return s
 }
 
-// app returns an application layer over n, with the desk's clock.
-func (d *desk) app(n app.Node, log *audit.Log) *app.App {
-	return app.New(app.Config{Node: n, Audit: log, Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
+// restart replaces the server by one with a changed setup. edit may be nil.
+func (s *site) restart(edit func(*setup)) {
+	s.tb.Helper()
+	if edit != nil {
+		edit(&s.setup)
+	}
+	cfg, access := s.setup.Config, s.setup.Access
+	cfg.App, cfg.Registry = app.New(s.setup.Core), prometheus.NewRegistry()
+	access.App = cfg.App
+	cfg.Accounts = accounts.New(access)
+	server, err := New(cfg)
+	must(s.tb, err)
+	s.server = &checked{Server: server, tb: s.tb}
 }
 
 // constant is bad randomness for good tests.

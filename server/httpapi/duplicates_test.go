@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 
@@ -94,23 +92,4 @@ func TestDuplicates(t *testing.T) {
 	s.run(t, scenario{name: "merge into nothing", method: "POST", path: "/api/v1/account/" + old.Item.ID + "/merge", body: `{"into":"` + none + `"}`, status: 404, code: "not_found"})
 	s.run(t, scenario{name: "merge op", method: "POST", path: "/api/v1/mutations", status: 200, want: []string{`"records":[null]`},
 		body: `{"ops":[{"op":"merge","entity":"account","record":"` + double.Item.ID + `","into":"` + old.Item.ID + `"}]}`})
-}
-
-// A comparison of all records takes long, and holds the pages that it reads.
-func TestUntil_EndsWhenNobodyWaits(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	read := 0
-	all := func(yield func(*crm.Record, error) bool) {
-		for yield(&crm.Record{}, nil) {
-			read++
-		}
-	}
-	var err error
-	for _, err = range until(ctx, all) {
-		cancel()
-	}
-	if read != 1 || !errors.Is(err, context.Canceled) {
-		t.Errorf("%d records after the first, %v", read, err)
-	}
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
@@ -16,8 +15,8 @@ import (
 func TestEmergency(t *testing.T) {
 	m := newRightsSite(t)
 	dir := t.TempDir()
-	m.server.cfg.Audit, m.server.now, m.now = openAudit(t, dir), time.Now, time.Now()
-	m.server.cfg.App = app.New(app.Config{Node: m.desk, Audit: m.server.cfg.Audit})
+	m.now = time.Now()
+	m.restart(func(c *setup) { c.Core.Audit, c.Core.Now = openAudit(t, dir), time.Now })
 	for _, role := range []string{"service", "manager", "auditor"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
@@ -48,7 +47,7 @@ func TestEmergency(t *testing.T) {
 	if w.Code != 200 || !strings.HasPrefix(w.Header().Get("Tradepost-Emergency"), "sales; until=") {
 		t.Errorf("in the emergency: %d %v", w.Code, w.Header())
 	}
-	must(t, m.server.cfg.Audit.Close())
+	must(t, m.setup.Core.Audit.Close())
 	marked := 0
 	for f, err := range audit.Read(dir, audit.Query{Actor: service}) {
 		must(t, err)
@@ -59,7 +58,7 @@ func TestEmergency(t *testing.T) {
 	if marked != 1 {
 		t.Errorf("%d looks are marked", marked)
 	}
-	m.server.cfg.Audit, m.server.cfg.App = nil, app.New(app.Config{Node: m.desk})
+	m.restart(func(c *setup) { c.Core.Audit = nil })
 	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention", "", 200); !strings.Contains(answer, `"code":"emergency"`) || !strings.Contains(answer, "approved by manager@example.com: Nobody of sales is here") {
 		t.Errorf("to be looked at: %s", answer)
 	}

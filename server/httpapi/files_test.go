@@ -16,7 +16,7 @@ import (
 
 // A file comes in pieces, goes on after a break, is seen only when it is whole, and runs nowhere.
 func TestFiles(t *testing.T) {
-	s := newSite(t, func(c *Config) { c.MaxFile = 1 << 20 })
+	s := newSite(t, func(c *setup) { c.MaxFile = 1 << 20 })
 	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
 	content := []byte("<script>alert(1)</script>" + strings.Repeat("tide ", 30_000))
 	head := client.FileHead{Name: "Größe \"1\".html", Size: int64(len(content)), ModifiedAt: noon}

@@ -70,40 +70,12 @@ func FuzzHeaders(f *testing.F) {
 		} else if crm.CodeOf(err) != crm.CodeInvalid {
 			t.Fatal(err)
 		}
-		if token, err := parseIfMatch(h); err == nil && token != nil {
+		if token, err := parseIfMatch(match); err == nil && token != nil {
 			if back, err := crm.ParseToken(token.String()); err != nil || back != *token {
 				t.Fatalf("%v comes back as %v, %v", token, back, err)
 			}
 		}
 	})
-}
-
-func FuzzAppendString(f *testing.F) {
-	f.Add("Häusler <b>\u2028\x00\x7f\xff\"\\\ufffd")
-	f.Fuzz(func(t *testing.T, s string) {
-		got := appendString(nil, s)
-		want, err := json.Marshal(s)
-		must(t, err)
-		if utf8.ValidString(s) && !bytes.Equal(got, want) {
-			t.Fatalf("%q: %s, want %s", s, got, want)
-		}
-		if !json.Valid(got) {
-			t.Fatalf("%q: %s", s, got)
-		}
-	})
-}
-
-// The hand-written encoding is the one of package crm.
-func TestAppendValue(t *testing.T) {
-	for _, v := range []crm.Value{{}, crm.TextValue("a<b"), crm.IntegerValue(-7), crm.DecimalValue(-5, 2, ""), crm.DecimalValue(1250, 2, "EUR"), crm.BoolValue(true), crm.DateDays(20000),
-		crm.InstantMillis(1_700_000_000_123), crm.ChoiceValue("x"), crm.ChoicesValue("b", "a"), crm.LinkValue(crm.RecordID{1, 2, 255}), crm.EmailValue("a@b.c"), crm.PhoneValue("+1 2"), crm.URLValue("https://x.y/?a=1&b=2"),
-		crm.AddressValue(crm.PostalAddress{Street: "1 \"A\"", Country: "PT"}), crm.AddressValue(crm.PostalAddress{City: "x"})} {
-		want, err := v.MarshalJSON()
-		must(t, err)
-		if got := appendValue(nil, v); string(got) != string(want) {
-			t.Errorf("%s %s, want %s", v.Kind(), got, want)
-		}
-	}
 }
 
 // Naughty strings come back byte for byte or are refused with a problem.

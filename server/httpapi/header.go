@@ -59,8 +59,8 @@ func parseBounded(d crm.Demand, param string) (crm.Demand, error) {
 
 // parseIfMatch reads the token that an edit's author had seen; nil means what
 // this node shows now.
-func parseIfMatch(h http.Header) (*crm.Token, error) {
-	text := strings.TrimSpace(h.Get("If-Match"))
+func parseIfMatch(header string) (*crm.Token, error) {
+	text := strings.TrimSpace(header)
 	if text == "" || text == "*" {
 		return nil, nil
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
@@ -14,18 +15,18 @@ import (
 // told puts on the attention list what the server does beside answering.
 func (s *site) told(t *testing.T) {
 	t.Helper()
-	for len(s.server.guard.notes) > 0 {
-		s.server.tellOthersOf(t.Context(), <-s.server.guard.notes)
-	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	must(t, s.server.cfg.App.Run(ended))
 }
 
 // Who carries off more than anybody needs is stopped before the answer leaves, and those are told
 // who look after that, until an administrator lets him go on.
 func TestInsider(t *testing.T) {
 	m := newRightsSite(t)
-	m.server.cfg.Audit = openAudit(t, t.TempDir())
-	m.server.guard.node = deskNode
-	m.server.guard.watch = anomaly.New(anomaly.Policy{Records: 20, Exports: 20})
+	m.restart(func(c *setup) {
+		c.Core.Audit, c.Core.Self, c.Core.Watch = openAudit(t, t.TempDir()), deskNode, anomaly.New(anomaly.Policy{Records: 20, Exports: 20})
+	})
 	for _, role := range []string{"sales", "auditor", "admin"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
@@ -70,11 +71,11 @@ func TestInsider(t *testing.T) {
 func BenchmarkInsider(b *testing.B) {
 	for _, watched := range []bool{false, true, false, true} {
 		b.Run(fmt.Sprintf("watched=%v", watched), func(b *testing.B) {
-			s := newSite(b, func(c *Config) {
+			s := newSite(b, func(c *setup) {
 				c.Authenticate = func(string) (string, error) { return "ana@example.com", nil }
-				c.Audit = openAudit(b, b.TempDir())
+				c.Core.Audit = openAudit(b, b.TempDir())
 				if watched {
-					c.Watch = anomaly.New(anomaly.DefaultPolicy())
+					c.Core.Watch = anomaly.New(anomaly.DefaultPolicy())
 				}
 			})
 			for i := range 50 {
@@ -82,7 +83,7 @@ func BenchmarkInsider(b *testing.B) {
 			}
 			for b.Loop() {
 				w := httptest.NewRecorder()
-				s.server.ServeHTTP(w, httptest.NewRequest("GET", "/api/v1/account?limit=50", nil))
+				s.server.Server.ServeHTTP(w, httptest.NewRequest("GET", "/api/v1/account?limit=50", nil))
 				if w.Code != 200 {
 					b.Fatal(w.Body)
 				}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/mail"
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
@@ -16,8 +17,10 @@ import (
 // posted lets the door's node send mail.
 func (d *door) posted(t *testing.T) *smtpsink.Sink {
 	sink := smtpsink.New(t, nil, false, nil)
-	d.server.cfg.Mail = &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
-	d.server.cfg.Address, d.server.cfg.Company.Name = "https://lisbon.example.com", "Acme"
+	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	d.restart(func(c *setup) {
+		c.Core.Mail = app.Mailer{Sender: sender, Address: "https://lisbon.example.com", Company: "Acme"}
+	})
 	return sink
 }
 

@@ -9,31 +9,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// CodeLoad means that somebody has given the node more to do than his share.
-const CodeLoad crm.Code = "too_much_load"
-
-// What requests cost beside the records that they look at, in records.
+// Costs of requests, in records examined.
 const (
 	costRequest = 20
-	costEdit    = 200     // it is synced to a disk, sent to the masters and decided there
-	costOp      = 50      // of an edit
-	costCarried = 5       // a record in a file
-	costSecond  = 100_000 // of a read that failed, or that nobody waited for
-	costHash    = 20_000  // of a password
-	reported    = 20      // records that a report looks at in the time of one
+	costEdit    = 200    // it is synced to disk, sent to the masters and decided there
+	costHash    = 20_000 // of a password
+	reported    = 20     // records that a report examines in the time of one
 )
 
 // loadBurst is for how long somebody may have saved what he did not use.
 const loadBurst = time.Minute
-
-// hashing are the paths that hash a password.
-var hashing = map[string]bool{"/api/v1/credentials": true, "/api/v1/session/confirm": true, "/api/v1/user/{id}/password": true}
 
 // loads keep one user, connector or address from taking the whole node for himself. What a request
 // costs is known when it is answered, so who has used more than his share waits before the next one.
@@ -52,56 +44,36 @@ func newLoads(perSecond int, reg prometheus.Registerer) (*loads, error) {
 	return l, reg.Register(l.refused)
 }
 
-// A payer is who a request is counted for. The zero value pays nothing.
-type payer struct {
-	from *auth.Throttle
-	name string
-	who  string // label of the metric
-}
-
-// payer returns who pays for a request: the actor, or the address of a stranger. The operator of a
-// node has its machine, so nobody counts what he does.
-func (l *loads) payer(actor, address string) payer {
-	switch {
-	case l.actors.Burst == 0 || actor != "" && !access.Asks(actor):
-		return payer{}
-	case actor == "":
-		return payer{&l.strangers, identity.Block(address), "stranger"}
-	}
-	return payer{&l.actors, actor, "actor"}
-}
-
-// charge has the payer pay for the request from now on, unless he still has to wait.
-func (w *recorder) charge(l *loads, p payer, now time.Time) error {
-	if p.from == nil {
+// admit refuses a request whose sender has to wait, and otherwise charges the sender for it. The
+// sender is the actor, or else the address. The node's operator has no limit.
+func (l *loads) admit(x *exchange) error {
+	actor := x.call.Actor
+	if l.actors.Burst == 0 || actor != "" && !access.Asks(actor) {
 		return nil
 	}
-	wait := p.from.Wait(p.name, now)
-	if wait == 0 {
-		w.payer = p
-		return nil
+	bucket, name, label := &l.actors, actor, "actor"
+	if actor == "" {
+		bucket, name, label = &l.strangers, identity.Block(x.call.Address), "stranger"
 	}
-	l.refused.WithLabelValues(p.who).Inc()
-	w.look = look{} // nothing is shown, and a flood is not to fill the log
-	seconds := int(wait/time.Second) + 1
-	w.Header().Set("Retry-After", strconv.Itoa(seconds))
-	return &crm.Error{Code: CodeLoad, Message: fmt.Sprintf("you have given this node so much to do that others would have to wait: go on in %d seconds", seconds)}
+	if wait := bucket.Wait(name, x.server.now()); wait > 0 {
+		l.refused.WithLabelValues(label).Inc()
+		x.call.Unlogged() // a flood must not fill the audit log
+		seconds := int(wait/time.Second) + 1
+		x.Header().Set("Retry-After", strconv.Itoa(seconds))
+		return &crm.Error{Code: api.CodeLoad, Message: fmt.Sprintf("you have given this node so much to do that others would have to wait: go on in %d seconds", seconds)}
+	}
+	x.call.Charge = func(records int) { bucket.Spend(name, records, x.server.now()) }
+	x.call.Cost(x.route.cost())
+	return nil
 }
 
-// cost counts what a request has cost, in records.
-func (s *Server) cost(w http.ResponseWriter, records int) {
-	if p := w.(*recorder).payer; p.from != nil {
-		p.from.Spend(p.name, records, s.now())
-	}
-}
-
-// costOf returns what each request of a route costs.
-func costOf(rt route) int {
+// cost returns what each request of a route costs.
+func (r *route) cost() int {
 	cost := costRequest
-	if rt.method != "GET" && !rt.open {
+	if r.method != http.MethodGet && r.allow != anyone {
 		cost = costEdit
 	}
-	if hashing[rt.path] {
+	if r.has(hashes) {
 		cost += costHash
 	}
 	return cost

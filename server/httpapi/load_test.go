@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/app"
 )
 
 // Who gives a node more to do than his share waits, and nobody else does.
@@ -65,11 +65,11 @@ func TestLoad(t *testing.T) {
 		t.Fatalf("%d %s", w.Code, w.Body)
 	}
 	tired("rui@example.com", "a file without records")
-	w := &recorder{ResponseWriter: httptest.NewRecorder()}
-	must(t, w.charge(d.server.loads, d.server.loads.payer("ana@example.com", office), d.clock()))
-	err = d.server.answer(w, httptest.NewRequest("GET", "/api/v1/report", nil), "ana@example.com", "report", func(*store.Reader, *page) (int, error) {
+	x := &exchange{server: d.server.Server, route: &route{method: "GET"}, call: app.Call{App: d.server.cfg.App, Caller: app.Caller{Actor: "ana@example.com"}}}
+	must(t, d.server.loads.admit(x))
+	err = x.call.Read(t.Context(), func(*app.Reader) error {
 		d.pass(time.Second)
-		return 0, context.Canceled
+		return context.Canceled
 	})
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)

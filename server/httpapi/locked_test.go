@@ -15,16 +15,16 @@ func TestLocked(t *testing.T) {
 	m.server.cfg.Locked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "no news"} }
 	mends := 0
 	for _, r := range m.server.routes() {
-		if r.open {
+		if r.allow == anyone {
 			continue
 		}
 		path := strings.NewReplacer("{entity}", "account", "{node}", "3", "{id}", acme).Replace(r.path)
 		status, answer := m.ask("system", r.method, path, "{}")
 		locked := status == http.StatusServiceUnavailable && strings.Contains(answer, `"code":"lease_locked"`)
-		if locked == r.mends || strings.Contains(answer, "Acme") {
+		if locked == r.has(whileLocked) || strings.Contains(answer, "Acme") {
 			t.Errorf("%s %s: %d %s", r.method, r.path, status, answer)
 		}
-		if r.mends {
+		if r.has(whileLocked) {
 			mends++
 		}
 	}

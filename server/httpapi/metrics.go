@@ -22,7 +22,6 @@ var (
 	querySources = []string{"base", "overlay"} // overlay: some edit of this node is pending
 	consistency  = []crm.Level{crm.Local, crm.Session, crm.Bounded, crm.Leader}
 	codeClasses  = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
-	actorKinds   = []string{"user", "customer", "connector", "token"}
 	refusals     = []string{string(access.Stopped), string(access.Ended), string(access.Idle), string(access.Elsewhere), string(access.Replaced)}
 )
 
@@ -39,8 +38,6 @@ type metrics struct {
 	connectors *prometheus.CounterVec // that were refused
 	answered   *prometheus.CounterVec // kind, code_class
 	denied     *prometheus.CounterVec
-
-	shown, exported, blocked *prometheus.CounterVec // actor_kind
 }
 
 type queryLabels struct {
@@ -53,9 +50,6 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	scanned := meter.Histograms("query_rows_scanned", "Records and index rows a query looked at.", "kind")
 	staleness := meter.Histograms("read_staleness_seconds", "Age of the state a read was answered from.", "consistency")
 	reports := meter.Histogram("report_duration_seconds", "Time to answer a report.")
-	byActor := func(name, help string) *prometheus.CounterVec {
-		return meter.Known(meter.Counters(name, help, "actor_kind"), actorKinds...)
-	}
 	m := &metrics{
 		requests:   meter.Histograms("http_request_duration_seconds", "Time to answer a request; a route is there once it was asked for.", "route", "method", "code_class", "role"),
 		answered:   meter.Counters("http_requests_total", "Requests answered, by kind: a read or a write of people and programs, or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
@@ -64,9 +58,6 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		bounded:    meter.Counter("read_bounded_rejected_total", "Bounded reads refused because this node was too far behind."),
 		connectors: meter.Known(meter.Counters("connectors_refused_total", "Requests with the token of a connector that was not served, by why.", "reason"), refusals...),
 		denied:     meter.Known(meter.Counters("authz_denied_total", "Requests answered with 401 or 403, by the code of the error.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
-		shown:      byActor("records_read_total", "Records that answers have shown, as the witness has them."),
-		exported:   byActor("export_rows_total", "Records that have left in exports."),
-		blocked:    byActor("bulk_read_blocked_total", "Answers held back because their reader has seen too many records."),
 
 		reports: reports, queries: map[queryLabels]prometheus.Observer{}, scanned: map[string]prometheus.Observer{}, staleness: map[crm.Level]prometheus.Observer{},
 	}
@@ -79,7 +70,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	for _, l := range consistency {
 		m.staleness[l] = staleness.WithLabelValues(string(l))
 	}
-	return m, reg.Register(meter.NewScrape(m.requests, m.answered, m.inFlight, m.size, queries, reports, scanned, staleness, m.bounded, m.connectors, m.denied, m.shown, m.exported, m.blocked))
+	return m, reg.Register(meter.NewScrape(m.requests, m.answered, m.inFlight, m.size, queries, reports, scanned, staleness, m.bounded, m.connectors, m.denied))
 }
 
 // scrapes answers /metrics. The standard library's gzip would take a third of a master's scrape.
@@ -98,7 +89,7 @@ type routeMetrics [5]struct {
 	answered, other prometheus.Counter
 }
 
-func (m *metrics) ofRoute(rt route, role string) *routeMetrics {
+func (m *metrics) ofRoute(rt *route, role string) *routeMetrics {
 	out := new(routeMetrics)
 	for i, class := range codeClasses {
 		out[i].took = sync.OnceValue(func() prometheus.Observer { return m.requests.WithLabelValues(rt.path, rt.method, class, role) })
@@ -107,9 +98,9 @@ func (m *metrics) ofRoute(rt route, role string) *routeMetrics {
 	return out
 }
 
-func (m *routeMetrics) observe(w *recorder, took time.Duration, traceID string) {
-	class := m[min(max(w.status/100, 1), 5)-1]
-	if w.look.entry.Outcome == string(api.CodeNotServing) { // a drain must not use up the error budget
+func (m *routeMetrics) observe(x *exchange, took time.Duration, traceID string) {
+	class := m[min(max(x.status/100, 1), 5)-1]
+	if x.outcome == api.CodeNotServing { // a drain must not use up the error budget
 		class.other.Inc()
 	} else {
 		class.answered.Inc()
@@ -118,36 +109,12 @@ func (m *routeMetrics) observe(w *recorder, took time.Duration, traceID string) 
 }
 
 // kind tells the routes that objectives are about from the others.
-func (r route) kind() string {
+func (r *route) kind() string {
 	switch {
-	case r.whole || r.mends || !strings.HasPrefix(r.path, "/api/"):
+	case r.allow == admins || r.has(whileLocked) || !strings.HasPrefix(r.path, "/api/"):
 		return "other"
 	case r.method == http.MethodGet:
 		return "read"
 	}
 	return "write"
-}
-
-// saw counts the records that an actor is given, or that he is not.
-func (m *metrics) saw(actor string, records int, export, held bool) {
-	switch kind := actorKind(actor); {
-	case held:
-		m.blocked.WithLabelValues(kind).Inc()
-	case export:
-		m.exported.WithLabelValues(kind).Add(float64(records))
-	default:
-		m.shown.WithLabelValues(kind).Add(float64(records))
-	}
-}
-
-func actorKind(actor string) string {
-	switch {
-	case access.IsCustomer(actor):
-		return "customer"
-	case access.IsConnector(actor):
-		return "connector"
-	case access.Asks(actor):
-		return "user"
-	}
-	return "token"
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
@@ -28,10 +29,10 @@ func TestOpenAPI(t *testing.T) {
 	if has(before, "paths", "/api/v1/boat") || !has(doc, "paths", "/api/v1/boat", "post") {
 		t.Error("the new entity is not described")
 	}
-	if got := dig(doc, "components", "schemas", "boat", "properties", "sails", "enum"); !slices.Equal(texts(got), []string{"one", "two"}) {
+	if got := dig(doc, "components", "schemas", "boat", "properties", "sails", "anyOf").([]any)[0]; !slices.Equal(texts(dig(got, "enum")), []string{"one", "two"}) {
 		t.Errorf("options: %v", got)
 	}
-	if got := dig(doc, "components", "schemas", "boat.edit", "x-required-on-create"); !slices.Equal(texts(got), []string{"name"}) {
+	if got := dig(doc, "components", "schemas", "boat.create", "required"); !slices.Equal(texts(got), []string{"name"}) {
 		t.Errorf("required: %v", got)
 	}
 	checkReferences(t, doc, doc)
@@ -41,11 +42,11 @@ func TestOpenAPI(t *testing.T) {
 		if strings.Contains(r.path, "{entity}") {
 			for _, e := range schemaOf(t, s).Entities {
 				path := strings.Replace(r.path, "{entity}", e.Name, 1)
-				if !has(doc, "paths", path, strings.ToLower(r.method)) && reserved[path] == nil {
+				if !has(doc, "paths", path, strings.ToLower(r.method)) {
 					t.Errorf("%s %s is not described", r.method, path)
 				}
 			}
-		} else if !has(doc, "paths", r.path, strings.ToLower(r.method)) {
+		} else if r.id != "" && !has(doc, "paths", r.path, strings.ToLower(r.method)) {
 			t.Errorf("%s %s is not described", r.method, r.path)
 		}
 	}
@@ -127,15 +128,12 @@ func checkOperations(t *testing.T, doc map[string]any) {
 		tagged[dig(tag, "name").(string)] = true
 	}
 	for path, item := range doc["paths"].(map[string]any) {
-		if n := len(pathVariable.FindAllString(path, -1)); n > 0 {
-			params, _ := dig(item, "parameters").([]any)
-			if len(params) != n {
-				t.Errorf("%s describes %d of %d variables", path, len(params), n)
-			}
-		}
 		for method, op := range item.(map[string]any) {
-			if method == "parameters" {
-				continue
+			params, _ := dig(op, "parameters").([]any)
+			for _, m := range pathVariable.FindAllStringSubmatch(path, -1) {
+				if !slices.ContainsFunc(params, func(p any) bool { return dig(p, "in") == "path" && dig(p, "name") == m[1] }) {
+					t.Errorf("%s %s does not describe %s", method, path, m[1])
+				}
 			}
 			id, _ := dig(op, "operationId").(string)
 			if id == "" || seen[id] {
@@ -163,9 +161,9 @@ func TestSchema(t *testing.T) {
 		t.Fatalf("schema %d with %d entities, want %d with %d", got.Version, len(got.Entities), want.Version, len(want.Entities))
 	}
 	for _, e := range want.Entities {
-		a, err := json.Marshal(schemaText(&crm.Schema{Entities: []*crm.Entity{e}}))
+		a, err := json.Marshal(records.Describe(&crm.Schema{Entities: []*crm.Entity{e}}))
 		must(t, err)
-		b, err := json.Marshal(schemaText(&crm.Schema{Entities: []*crm.Entity{got.Entity(e.Name)}}))
+		b, err := json.Marshal(records.Describe(&crm.Schema{Entities: []*crm.Entity{got.Entity(e.Name)}}))
 		must(t, err)
 		if string(a) != string(b) {
 			t.Errorf("%s\ngot  %s\nwant %s", e.Name, b, a)

@@ -1,195 +1,77 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
-	"net/http"
-	"slices"
-	"strconv"
+	"encoding/json"
+	"io"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
-	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
+	"github.com/tradepost-crm/tradepost/internal/backup"
 )
 
-// elsewhere says that this node lacks a power, and who has it.
-func elsewhere(op, who string) error {
-	return &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "this node does not offer it; ask " + who}
+// This file has the routes that operate the node and its cluster. Most only call the Config.
+
+func (s *Server) nodeRoutes() []route {
+	c, scrape := &s.cfg, scrapes(s.cfg.Registry)
+	scraper := staff
+	if c.OpenMetrics {
+		scraper = anyone
+	}
+	metrics := handler{in: new(binder), media: []string{"text/plain"}, serve: func(x *exchange) error { scrape.ServeHTTP(x, x.r); return nil }}
+	clustered := func(h handler) handler { return h.only(c.Peering != nil, "operate the cluster", "a node of a cluster") }
+	return tagged("nodes",
+		op("GET /livez", "live", anyone, app.AuditDenials, get(live), "Check that the process runs"),
+		op("GET /readyz", "ready", anyone, app.AuditDenials, get(s.ready), "Check that the node can serve"),
+		op("GET /metrics", "metrics", scraper, app.AuditDenials, metrics, "Get metrics for Prometheus", whileLocked),
+		op("GET /api/v1/status", "get_status", staff, app.AuditDenials, get(c.Status), "Get the status of this node", whileLocked),
+		op("GET /api/v1/status/profile", "get_profile", admins, app.AuditRead, call(profile).as(mediaBytes), "Get a profile of the process, for go tool pprof", slow),
+		op("GET /api/v1/status/gossip", "get_gossip", admins, app.AuditRead, clustered(get(func(context.Context) (api.Gossip, error) { return c.Peering.Gossip(), nil })), "List the members and keys of gossip"),
+		op("GET /api/v1/status/certificates", "list_certificates", admins, app.AuditRead, clustered(list(func(context.Context) ([]api.Certificate, error) { return c.Peering.Certificates() })), "List the certificates of this node and of the cluster's CA"),
+		op("POST /api/v1/status/certificates/rotate", "rotate_certificate", admins, app.AuditAction, clustered(do(func(x *exchange, _ app.None) error { return c.Peering.RotateCertificate(x.ctx()) })), "Renew this node's certificate"),
+		op("GET /api/v1/outbox", "list_outbox", staff, app.AuditRead, call(s.outbox).only(c.Outbox != nil, "outbox", "a replica: masters decide edits at once"), "List the edits that await the masters", whileDrained),
+		op("GET /api/v1/check", "check_store", admins, app.AuditRead, list(c.Check).only(c.Check != nil, "check", "the node itself: run the check on its data directory"), "Check the stored files", whileLocked, slow),
+		op("GET /api/v1/nodes", "list_nodes", staff, app.AuditRead, call(c.Fleet.Nodes).measured("list"), "List the nodes of the cluster", whileLocked),
+		op("GET /api/v1/discovery", "discover", staff, app.AuditDenials, handle(s.discover), "List the nodes that serve a site, the nearest healthy one first", whileLocked),
+		op("POST /api/v1/nodes/{node}/serve", "configure_node", admins, app.AuditAction, call(fleet.Serve), "Set a node's address for clients, and its roles"),
+		op("POST /api/v1/nodes/{node}/drain", "drain_node", admins, app.AuditAction, call(fleet.Drain), "Send a node's clients elsewhere"),
+		op("POST /api/v1/nodes/{node}/resume", "resume_node", admins, app.AuditAction, call(fleet.Resume), "End a drain, and withdraw a restart"),
+		op("POST /api/v1/nodes/{node}/restart", "restart_node", admins, app.AuditAction, call(fleet.Restart), "Restart a node with the program on its disk"),
+		op("GET /api/v1/nodes/{node}/held", "count_held", admins, app.AuditRead, read("list", fleet.Held), "Count the records on the disk of a replica"),
+		op("POST /api/v1/nodes/{node}/thaw", "thaw_node", admins, app.AuditAction, ofNode(c.Thaw).only(c.Thaw != nil, "thaw node", "the master that leads"), "Accept the next disk of a frozen node"),
+		op("POST /api/v1/node/{id}/recovery", "create_recovery_key", admins, app.AuditAction, call(fleet.RecoveryKey), "Get the key that unlocks an offline branch; needs the header Tradepost-Reason", recentLogin),
+		op("POST /api/v1/tokens", "create_join_token", admins, app.AuditAction, call(s.createToken).only(c.CreateToken != nil, "create join token", "a master"), "Let one new node join", created, recentLogin),
+		op("GET /api/v1/keys", "list_keys", admins, app.AuditRead, call(fleet.Keys), "List this node's keys for encrypted fields"),
+		op("POST /api/v1/keys", "rotate_keys", admins, app.AuditAction, call(fleet.RotateKeys), "Rotate the keys for encrypted fields, at a master"),
+		op("POST /api/v1/keys/export", "export_keys", admins, app.AuditAction, call(fleet.ExportKeys), "Export all keys, encrypted for an age recipient", recentLogin),
+	)
 }
 
-// status answers GET /api/v1/status.
-func (s *Server) status(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if _, err := readParams(r); err != nil {
-		return err
+func live(context.Context) (api.Health, error) { return api.Health{Status: "live"}, nil }
+
+func (s *Server) ready(context.Context) (api.Health, error) {
+	if err := s.cfg.App.Ready(); err != nil {
+		return api.Health{}, &crm.Error{Code: crm.CodeUnavailable, Op: "ready", Message: err.Error()}
 	}
-	v, err := s.cfg.Status(r.Context())
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusOK, v)
+	return api.Health{Status: "ready"}, nil
 }
 
-// nodes answers GET /api/v1/nodes.
-func (s *Server) nodes(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	if _, err := readParams(r); err != nil {
-		return err
+func (s *Server) outbox(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.OutboxEntry], err error) {
+	all, err := s.cfg.Outbox(ctx)
+	if err == nil {
+		out.Items, err = fleet.Outbox(ctx, c, all)
 	}
-	var live []Member
-	if s.cfg.Members != nil {
-		var err error
-		if live, err = s.cfg.Members(r.Context()); err != nil {
-			return err
-		}
-	}
-	return s.answer(w, r, caller.Actor, "list", func(rd *store.Reader, p *page) (int, error) {
-		out := []api.NodeText{}
-		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
-			if err != nil {
-				return len(out), err
-			}
-			n := nodeText(rec, live, s.cfg.Now())
-			n.Self = n.Node == s.cfg.Self && n.Node != 0
-			out = append(out, n)
-		}
-		slices.SortFunc(out, func(a, b api.NodeText) int { return int(a.Node) - int(b.Node) })
-		return len(out), p.marshal(map[string]any{"items": out})
-	})
+	return out, err
 }
 
-func nodeText(rec *crm.Record, live []Member, now time.Time) api.NodeText {
-	text := func(f crm.FieldID) string { return rec.Value(f).String() }
-	n := api.NodeText{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
-		Status: text(crm.NodeStatus), City: text(crm.NodeCity), Sync: text(crm.NodeSync), HTTP: text(crm.NodeHTTP), Raft: text(crm.NodeRaft), Protocol: uint16(rec.Value(crm.NodeProtocol).Int())}
-	n.ServiceText = serviceText(discovery.NodeOf(rec))
-	for _, m := range live {
-		if m.Node == n.Node {
-			n.State, n.RTTMillis, n.Frozen = m.State, milliseconds(m.RTT), m.Frozen
-			n.Since, n.FrozenSince, n.Thawed = known(m.Since), known(m.FrozenSince), known(m.Thawed)
-			n.HeardSeconds, n.ToldSeconds = since(m.Heard, now), since(m.Told, now)
-			n.Vitals, n.Silent = m.Vitals, m.Silent
-		}
-	}
-	return n
-}
-
-// since returns the seconds from t to now, nil if t is unknown.
-func since(t, now time.Time) *float64 {
-	if t.IsZero() {
-		return nil
-	}
-	ago := max(0, now.Sub(t).Seconds())
-	return &ago
-}
-
-func known(t time.Time) *time.Time {
-	if t.IsZero() {
-		return nil
-	}
-	return &t
-}
-
-// thaw answers POST /api/v1/nodes/{node}/thaw.
-func (s *Server) thaw(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	if s.cfg.Thaw == nil {
-		return elsewhere("thaw node", "the master that leads")
-	}
-	n, err := strconv.ParseUint(r.PathValue("node"), 10, 32)
-	if err != nil {
-		return app.Invalid("node", "%q is not the number of a node", app.Truncate(r.PathValue("node")))
-	}
-	if err := s.cfg.Thaw(r.Context(), caller.Actor, crm.NodeID(n)); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
-
-// outbox answers GET /api/v1/outbox.
-func (s *Server) outbox(w http.ResponseWriter, r *http.Request, caller Caller) error {
-	limited, err := s.limited(r.Context(), caller.Actor)
-	if err != nil {
-		return err
-	}
-	edits := s.cfg.Outbox
-	if edits != nil {
-		edits = func(ctx context.Context) ([]api.OutboxEntry, error) {
-			all, err := s.cfg.Outbox(ctx)
-			if limited { // he has seen what is in his own
-				all = slices.DeleteFunc(all, func(e api.OutboxEntry) bool { return e.Actor != caller.Actor })
-			}
-			for _, e := range all {
-				hideOps(e.Ops)
-			}
-			return all, err
-		}
-	}
-	return sendItems(w, r, edits, "outbox", "a replica: masters decide edits at once")
-}
-
-// check answers GET /api/v1/check, which reads the whole store.
-func (s *Server) check(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	unhurried(w)
-	return sendItems(w, r, s.cfg.Check, "check", "the node itself: run the check on its data directory")
-}
-
-// listPeers answers GET /api/v1/raft/peers.
-func (s *Server) listPeers(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if s.cfg.Peers == nil {
-		return errNoPeers
-	}
-	return sendItems(w, r, s.cfg.Peers.List, "raft peers", "a master")
-}
-
-var errNoPeers = elsewhere("raft peers", "a master: replicas are never members of Raft")
-
-// sendItems answers with the items that power returns.
-func sendItems[T any](w http.ResponseWriter, r *http.Request, power func(context.Context) ([]T, error), op, who string) error {
-	if power == nil {
-		return elsewhere(op, who)
-	}
-	if _, err := readParams(r); err != nil {
-		return err
-	}
-	items, err := power(r.Context())
-	if err != nil {
-		return err
-	}
-	if items == nil {
-		items = []T{}
-	}
-	return writeJSON(w, http.StatusOK, api.Items[T]{Items: items})
-}
-
-// removePeer answers DELETE /api/v1/raft/peers/{id}.
-func (s *Server) removePeer(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if s.cfg.Peers == nil {
-		return errNoPeers
-	}
-	if err := s.cfg.Peers.Remove(r.Context(), r.PathValue("id")); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-// transfer answers POST /api/v1/raft/peers/transfer {"to":…}.
-func (s *Server) transfer(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if s.cfg.Peers == nil {
-		return errNoPeers
-	}
-	var to string
-	if err := readShape(w, r, shape{"to": &to}); err != nil {
-		return err
-	}
-	if err := s.cfg.Peers.Transfer(r.Context(), to); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+// ofNode adapts an order about the node in the path.
+func ofNode(order func(ctx context.Context, actor string, n crm.NodeID) error) handler {
+	return do(func(x *exchange, in fleet.Node) error { return order(x.ctx(), x.call.Actor, in.Node) })
 }
 
 // Bounds of a join token's life.
@@ -198,66 +80,86 @@ const (
 	maxTTL     = 30 * 24 * time.Hour
 )
 
-// createToken answers POST /api/v1/tokens {"site":…,"role":…,"ttl":"1h"}.
-func (s *Server) createToken(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if s.cfg.CreateToken == nil {
-		return elsewhere("create join token", "a master")
-	}
-	var site, role, text string
-	if err := readShape(w, r, shape{"site": &site, "role": &role, "ttl": &text}); err != nil {
-		return err
-	}
-	ttl := defaultTTL
-	if text != "" {
-		var err error
-		if ttl, err = time.ParseDuration(text); err != nil || ttl <= 0 || ttl > maxTTL {
-			return app.Invalid("ttl", "%q is not a time such as 24h, and at most %s", app.Truncate(text), maxTTL)
-		}
-	}
-	if site == "" {
-		return &crm.Error{Code: crm.CodeRequired, Item: "site", Message: "which site is the token for?"}
-	}
-	if role != "master" && role != "replica" {
-		return app.Invalid("role", "%q is not master or replica", app.Truncate(role))
-	}
-	token, err := s.cfg.CreateToken(r.Context(), site, role, ttl)
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusCreated, token)
-}
-
-var errNoWan = elsewhere("wan", "a node started by tradepost dev: only its WAN is simulated")
-
-// showWan answers GET /api/v1/wan.
-func (s *Server) showWan(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if s.cfg.Wan == nil {
-		return errNoWan
-	}
-	return sendItems(w, r, s.cfg.Wan.Links, "wan", "")
-}
-
-// changeWan answers POST /api/v1/wan {"action":"cut"|"heal","site":…}.
-func (s *Server) changeWan(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	if s.cfg.Wan == nil {
-		return errNoWan
-	}
-	var action, site string
-	if err := readShape(w, r, shape{"action": &action, "site": &site}); err != nil {
-		return err
-	}
-	var err error
+func (s *Server) createToken(ctx context.Context, _ *app.Call, in api.JoinTokenRequest) (api.JoinToken, error) {
+	ttl := time.Duration(*cmp.Or(in.TTL, new(api.Duration(defaultTTL))))
 	switch {
-	case action == "cut" && site != "":
-		err = s.cfg.Wan.Cut(r.Context(), site)
-	case action == "heal":
-		err = s.cfg.Wan.Heal(r.Context(), site)
-	default:
-		err = app.Invalid("action", "want cut with a site, or heal")
+	case ttl <= 0 || ttl > maxTTL:
+		return api.JoinToken{}, app.Invalid("ttl", "%q is not a time such as 24h, and at most %s", ttl, maxTTL)
+	case in.Site == "":
+		return api.JoinToken{}, &crm.Error{Code: crm.CodeRequired, Item: "site", Message: "which site is the token for?"}
+	case in.Role != "master" && in.Role != "replica":
+		return api.JoinToken{}, app.Invalid("role", "%q is not master or replica", app.Truncate(in.Role))
 	}
+	return s.cfg.CreateToken(ctx, in.Site, in.Role, ttl)
+}
+
+type peerInput struct {
+	ID string `path:"id" doc:"Raft id of the server"`
+}
+
+// masterRoutes are offered only by masters.
+func (s *Server) masterRoutes() []route {
+	m, p, b := s.cfg.Masters, cmp.Or(s.cfg.Peers, new(Peers)), cmp.Or(s.cfg.Backups, new(Backups))
+	master := func(h handler) handler { return h.only(m != nil, "operate the cluster", "a master") }
+	peer := func(h handler) handler {
+		return h.only(s.cfg.Peers != nil, "raft peers", "a master: replicas are never members of Raft")
+	}
+	backs := func(h handler) handler {
+		return h.only(s.cfg.Backups != nil, "back up", "a master: a branch's records are all there, and its own edits are in its journal")
+	}
+	order := func(fn func(context.Context) error) handler {
+		return master(do(func(x *exchange, _ app.None) error { return fn(x.ctx()) }))
+	}
+	return tagged("masters",
+		op("GET /api/v1/raft/peers", "list_peers", admins, app.AuditRead, peer(list(p.List)), "List the Raft servers", whileLocked),
+		op("DELETE /api/v1/raft/peers/{id}", "remove_peer", admins, app.AuditAction, peer(do(func(x *exchange, in peerInput) error { return p.Remove(x.ctx(), in.ID) })), "Remove a Raft server"),
+		op("POST /api/v1/raft/peers/transfer", "transfer_leadership", admins, app.AuditAction, peer(do(func(x *exchange, in api.TransferRequest) error { return p.Transfer(x.ctx(), in.To) })), "Transfer the leadership"),
+		op("POST /api/v1/nodes/{node}/promote", "promote_node", admins, app.AuditAction, master(ofNode(func(ctx context.Context, actor string, n crm.NodeID) error { return m.Promote(ctx, actor, n) })), "Make a master a voter"),
+		op("POST /api/v1/nodes/{node}/demote", "demote_node", admins, app.AuditAction, master(ofNode(func(ctx context.Context, actor string, n crm.NodeID) error { return m.Demote(ctx, actor, n) })), "Make a master a non-voter, if a healthy majority remains"),
+		op("GET /api/v1/raft/autopilot/state", "get_autopilot_state", admins, app.AuditRead, master(get(func(ctx context.Context) (api.AutopilotState, error) { return m.Health(ctx) })), "Get the health and the failure tolerance of the masters"),
+		op("GET /api/v1/raft/autopilot", "get_autopilot_policy", admins, app.AuditRead, master(get(func(context.Context) (api.AutopilotPolicy, error) { return m.Policy() })), "Get the autopilot policy"),
+		op("PATCH /api/v1/raft/autopilot", "update_autopilot_policy", admins, app.AuditAction, master(call(s.changePolicy)), "Change the autopilot policy of all masters"),
+		op("GET /api/v1/raft/upgrade", "get_upgrade_status", admins, app.AuditRead, master(get(func(ctx context.Context) (upgrade.Status, error) { return m.Upgrade(ctx) })), "Get the active protocol version, and those that the nodes support"),
+		op("POST /api/v1/raft/upgrade/hold", "hold_upgrade", admins, app.AuditAction, order(func(context.Context) error { return m.Hold(true) }), "Finalize upgrades only by hand"),
+		op("DELETE /api/v1/raft/upgrade/hold", "release_upgrade", admins, app.AuditAction, order(func(context.Context) error { return m.Hold(false) }), "End this master's hold"),
+		op("POST /api/v1/raft/upgrade/finalize", "finalize_upgrade", admins, app.AuditAction, order(func(ctx context.Context) error { return m.Finalize(ctx) }), "Activate the version that all masters support"),
+		op("POST /api/v1/status/gossip/rotate", "rotate_gossip_key", admins, app.AuditAction, order(func(context.Context) error { return m.RotateGossipKey() }), "Rotate the gossip key"),
+		op("GET /api/v1/backup", "download_backup", admins, app.AuditExport, backs(stream(b.download, mediaBytes)), "Download a snapshot of the masters' data", whileLocked),
+		op("POST /api/v1/backup", "announce_backup", admins, app.AuditAction, backs(do(b.announce)), "Tell the cluster that a backup is stored safely", whileLocked),
+		op("GET /api/v1/backup/schedule", "get_backup_schedule", admins, app.AuditRead, backs(get(scheduled(b, (*backup.Scheduler).Schedule))), "Get this master's backup schedule and its results"),
+		op("POST /api/v1/backup/run", "run_backup", admins, app.AuditAction, backs(get(scheduled(b, (*backup.Scheduler).Backup))), "Back up to the configured target now", created, slow),
+	)
+}
+
+// changePolicy keeps the leader's values for what the change does not name.
+func (s *Server) changePolicy(ctx context.Context, _ *app.Call, in api.AutopilotChange) (api.AutopilotPolicy, error) {
+	health, err := s.cfg.Masters.Health(ctx)
+	if err != nil {
+		return api.AutopilotPolicy{}, err
+	}
+	p := in.Apply(health.Policy)
+	return p, s.cfg.Masters.SetPolicy(ctx, p)
+}
+
+func (b *Backups) download(x *exchange, _ app.None) error {
+	return x.download(mediaBytes, func(w io.Writer) error { return b.Write(x.ctx(), w) })
+}
+
+func (b *Backups) announce(x *exchange, in struct{ Body api.Fields }) error {
+	text, err := json.Marshal(in.Body)
 	if err != nil {
 		return err
 	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return b.Announce(x.ctx(), text)
+}
+
+// scheduled adapts a method of the backup scheduler, which a master may lack.
+func scheduled[T any](b *Backups, method func(*backup.Scheduler, context.Context) (T, error)) func(context.Context) (T, error) {
+	return func(ctx context.Context) (none T, err error) {
+		if b.Scheduler == nil {
+			return none, &crm.Error{Code: crm.CodeNotFound, Op: "back up", Item: "backup.target",
+				Message: "this master makes no backups: name a target and recipients in its settings, as `tradepost backup schedule --help` shows, and restart it"}
+		}
+		return method(b.Scheduler, ctx)
+	}
 }

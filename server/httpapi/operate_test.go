@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -36,9 +37,9 @@ func (p *powers) note(words ...string) error {
 	return nil
 }
 
-func (p *powers) config(c *Config) {
-	c.Members = func(context.Context) ([]Member, error) {
-		return []Member{{Node: 1, State: "alive", RTT: 1500 * time.Microsecond, Since: noon, Heard: noon.Add(-time.Minute), Frozen: "two disks", FrozenSince: noon}}, nil
+func (p *powers) config(c *setup) {
+	c.Fleet.Members = func(context.Context) ([]fleet.Member, error) {
+		return []fleet.Member{{Node: 1, State: "alive", RTT: 1500 * time.Microsecond, Since: noon, Heard: noon.Add(-time.Minute), Frozen: "two disks", FrozenSince: noon}}, nil
 	}
 	c.Outbox = func(context.Context) ([]api.OutboxEntry, error) {
 		return []api.OutboxEntry{{Seq: 7, At: noon, Actor: "ana", Intent: "account.create", Bytes: 90, Ops: []crm.OpText{{Op: "create", Entity: "account", Record: acme}}}}, nil
@@ -58,8 +59,8 @@ func (p *powers) config(c *Config) {
 		Transfer: func(_ context.Context, id string) error { return p.note("transfer", id) },
 	}
 	c.Wan = &Wan{
-		Links: func(context.Context) ([]api.WanLink, error) {
-			return []api.WanLink{{A: "a", B: "b", RTTMillis: 80, Cut: true, Bytes: 5}}, nil
+		Links: func(context.Context) ([]api.SimulatedLink, error) {
+			return []api.SimulatedLink{{A: "a", B: "b", RTTMillis: 80, Cut: true, Bytes: 5}}, nil
 		},
 		Cut:  func(_ context.Context, site string) error { return p.note("cut", site) },
 		Heal: func(_ context.Context, site string) error { return p.note("heal", site) },
@@ -114,7 +115,7 @@ func TestOperate(t *testing.T) {
 }
 
 func TestOperate_ErrorsOfPowers(t *testing.T) {
-	s := newSite(t, func(c *Config) {
+	s := newSite(t, func(c *setup) {
 		c.CreateToken = func(context.Context, string, string, time.Duration) (api.JoinToken, error) {
 			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no master leads now"}
 		}

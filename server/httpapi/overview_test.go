@@ -25,7 +25,7 @@ func TestOverview(t *testing.T) {
 	s.mustCreate(t, "activity", api.Fields{"kind": "call", "subject": "First call", "at": "2026-01-01T10:00:00Z", "lead": lead})
 	s.mustCreate(t, "activity", api.Fields{"kind": "letter", "subject": "Thanks", "at": "2026-03-01T10:00:00Z", "contact": ana})
 	s.mustCreate(t, "activity", api.Fields{"kind": "chat", "subject": "Opening hours", "at": "2026-02-01T10:00:00Z", "account": account})
-	_, err := s.client.Convert(t.Context(), lead, api.ConversionText{Account: account, Contact: Another, Opportunity: api.Fields{"name": "Nets"}}, 0)
+	_, err := s.client.Convert(t.Context(), lead, api.ConversionText{Account: account, Contact: api.NewRecord, Opportunity: api.Fields{"name": "Nets"}}, 0)
 	must(t, err)
 	s.mustCreate(t, "opportunity", api.Fields{"name": "Over", "account": account, "stage": "Closed Lost"})
 
@@ -198,7 +198,7 @@ func BenchmarkOverview(b *testing.B) {
 				r := httptest.NewRequest("GET", fmt.Sprintf("/api/v1/account/%s/overview?limit=%d", account, limit), nil)
 				r.Header.Set("Authorization", "Bearer "+s.token)
 				w := httptest.NewRecorder()
-				s.server.ServeHTTP(w, r)
+				s.server.Server.ServeHTTP(w, r)
 				if w.Code != 200 {
 					b.Fatal(w.Body)
 				}

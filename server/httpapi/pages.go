@@ -13,6 +13,7 @@ import (
 
 	"rsc.io/qr"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -28,31 +29,36 @@ var pageFiles embed.FS
 
 var pageTemplates = template.Must(template.ParseFS(pageFiles, "page/*.html"))
 
-// pages are what a browser opens by itself.
-func (s *Server) pages() []route {
-	app := []route{
-		{method: "GET", path: "/{$}", open: true, handle: toApp},
-		{method: "GET", path: "/app/{file...}", open: true, handle: s.app},
-		{method: "GET", path: "/portal/{page...}", open: true, handle: s.portal},
-	}
-	if s.cfg.Web == nil {
-		app = nil
-	}
-	if s.cfg.Gate == nil {
-		return app
-	}
-	return append(app, []route{
-		{method: "GET", path: "/signin", open: true, handle: s.page("signin.html")},
-		{method: "GET", path: "/signin/account", open: true, handle: s.page("account.html")},
-		{method: "GET", path: "/signin/page.js", open: true, handle: s.pageFile("page.js", "text/javascript; charset=utf-8")},
-		{method: "GET", path: "/signin/page.css", open: true, handle: s.pageFile("page.css", "text/css; charset=utf-8")},
-		{method: "GET", path: "/signin/openid/{provider}", open: true, handle: s.beginOpenID},
-		{method: "GET", path: "/signin/openid/{provider}/callback", open: true, handle: s.finishOpenID},
-	}...)
+// A pageFunc answers what a browser opens by itself.
+type pageFunc func(*exchange, *http.Request) error
+
+// webPage declares a route that is open to anyone and not part of the API.
+func webPage(pattern string, audit app.AuditPolicy, serve pageFunc) route {
+	return op(pattern, "", anyone, audit, handler{serve: func(x *exchange) error { return serve(x, x.r) }}, "")
 }
 
-func (s *Server) page(name string) handler {
-	return func(w http.ResponseWriter, r *http.Request, _ Caller) error {
+// pages are what a browser opens by itself.
+func (s *Server) pages() (out []route) {
+	if s.cfg.Web != nil {
+		out = append(out,
+			webPage("GET /{$}", app.AuditDenials, toApp),
+			webPage("GET /app/{file...}", app.AuditDenials, s.app),
+			webPage("GET /portal/{page...}", app.AuditDenials, s.portal))
+	}
+	if s.cfg.Accounts.Gate != nil {
+		out = append(out,
+			webPage("GET /signin", app.AuditDenials, s.page("signin.html")),
+			webPage("GET /signin/account", app.AuditDenials, s.page("account.html")),
+			webPage("GET /signin/page.js", app.AuditDenials, s.pageFile("page.js", "text/javascript; charset=utf-8")),
+			webPage("GET /signin/page.css", app.AuditDenials, s.pageFile("page.css", "text/css; charset=utf-8")),
+			webPage("GET /signin/openid/{provider}", app.AuditDenials, s.beginOpenID),
+			webPage("GET /signin/openid/{provider}/callback", app.AuditSignIn, s.finishOpenID))
+	}
+	return out
+}
+
+func (s *Server) page(name string) pageFunc {
+	return func(w *exchange, r *http.Request) error {
 		chosen := "" // in the app
 		if c, err := r.Cookie("language"); err == nil {
 			chosen = c.Value
@@ -62,7 +68,7 @@ func (s *Server) page(name string) handler {
 			Providers any
 			Next      string
 			Failed    bool
-		}{web.SignIn(languages(r, chosen)...), s.cfg.Gate.Providers(), next(r.URL.Query().Get("next")), r.URL.Query().Get("failed") != ""}
+		}{web.SignIn(web.Preferred(chosen, r.Header.Get("Accept-Language"))...), s.cfg.Accounts.Gate.Providers(), next(r.URL.Query().Get("next")), r.URL.Query().Get("failed") != ""}
 		var b bytes.Buffer
 		if err := pageTemplates.ExecuteTemplate(&b, name, data); err != nil {
 			return err
@@ -71,11 +77,6 @@ func (s *Server) page(name string) handler {
 		w.Write(b.Bytes())
 		return nil
 	}
-}
-
-// languages returns those that somebody reads, the best first: the chosen one, then the browser's.
-func languages(r *http.Request, chosen string) []string {
-	return append([]string{chosen}, strings.FieldsFunc(r.Header.Get("Accept-Language"), func(c rune) bool { return c == ',' || c == ' ' || c == ';' })...)
 }
 
 // next returns the path where somebody wants to go when he is signed in. It leads to no other site.
@@ -87,8 +88,8 @@ func next(path string) string {
 	return path
 }
 
-func (s *Server) pageFile(name, media string) handler {
-	return func(w http.ResponseWriter, _ *http.Request, _ Caller) error {
+func (s *Server) pageFile(name, media string) pageFunc {
+	return func(w *exchange, _ *http.Request) error {
 		b, err := pageFiles.ReadFile("page/" + name)
 		if err != nil {
 			return err
@@ -109,8 +110,8 @@ func pictured(t auth.TOTP, email string) (api.PicturedTOTP, error) {
 }
 
 // beginOpenID answers GET /signin/openid/{provider}?again= by sending the browser to the provider.
-func (s *Server) beginOpenID(w http.ResponseWriter, r *http.Request, _ Caller) error {
-	to, secret, err := s.cfg.Gate.BeginOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), r.URL.Query().Get("again") != "")
+func (s *Server) beginOpenID(w *exchange, r *http.Request) error {
+	to, secret, err := s.cfg.Accounts.Gate.BeginOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), r.URL.Query().Get("again") != "")
 	if code := crm.CodeOf(err); code == crm.CodeUnavailable || code == egress.CodeRefused {
 		s.log.Warn("nobody can sign in by an OpenID provider", "provider", r.PathValue("provider"), "error", cmp.Or(errors.Unwrap(err), err))
 	}
@@ -124,14 +125,14 @@ func (s *Server) beginOpenID(w http.ResponseWriter, r *http.Request, _ Caller) e
 
 // finishOpenID answers GET /signin/openid/{provider}/callback, to which the provider has sent the
 // browser back.
-func (s *Server) finishOpenID(w http.ResponseWriter, r *http.Request, _ Caller) error {
+func (s *Server) finishOpenID(w *exchange, r *http.Request) error {
 	q := r.URL.Query()
-	in, err := s.cfg.Gate.FinishOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), cookie(r, cookieBegun), q.Get("state"), q.Get("code"))
-	if err = s.entered(w, r, in, err); err != nil {
+	in, err := s.cfg.Accounts.Gate.FinishOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), cookie(r, cookieBegun), q.Get("state"), q.Get("code"))
+	if err = s.entered(w, in, err); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeUnauthorized {
 			return err
 		}
-		w.(*recorder).look.entry.Outcome = string(crm.CodeUnauthorized) // the page says it to people
+		w.outcome = crm.CodeUnauthorized // the page says it to people
 		http.Redirect(w, r, "/signin?failed=openid", http.StatusSeeOther)
 		return nil
 	}

@@ -11,8 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"github.com/tradepost-crm/tradepost/app/accounts"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -25,18 +24,16 @@ func (m *matrix) openPortal(t *testing.T) *auth.CustomerKeys {
 	dir := t.TempDir()
 	sessions, err := auth.LoadSessions(dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	cfg, keys := m.server.cfg, &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}
-	cfg.Portal = identity.NewPortal(identity.PortalConfig{Node: m.desk, Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: m.clock})
-	cfg.Registry = prometheus.NewRegistry()
-	m.server, err = New(cfg)
-	must(t, err)
+	keys := &auth.CustomerKeys{Dir: filepath.Join(dir, "customers")}
+	m.setup.Access.Portal = identity.NewPortal(identity.PortalConfig{Node: m.desk, Sessions: sessions, Keys: keys, Passwords: auth.InsecureTestPasswords(), Now: m.clock})
+	m.restart(nil)
 	return keys
 }
 
 // customer returns the browser of a contact who is signed in to the portal.
 func (m *matrix) customer(t *testing.T, contact string) *guest {
 	t.Helper()
-	if m.server.cfg.Portal == nil {
+	if m.setup.Access.Portal == nil {
 		m.openPortal(t)
 	}
 	v := (&door{matrix: m}).guest()
@@ -91,7 +88,7 @@ func (s *shop) made(t *testing.T, name, entity, fields string) string {
 func (s *shop) letters(t *testing.T) *smtpsink.Sink {
 	sink := s.posted(t)
 	done := make(chan struct{})
-	go func() { defer close(done); s.server.sendLinks(t.Context()) }()
+	go func() { defer close(done); s.server.cfg.Accounts.Run(t.Context()) }()
 	t.Cleanup(func() { <-done })
 	return sink
 }
@@ -104,7 +101,7 @@ func TestPortal_SignIn(t *testing.T) {
 	link := func() string { return secretIn.FindStringSubmatch(sink.Next(t).Text)[1] }
 	v := s.guest()
 	v.want(t, "GET", "/portal/api/v1/session", "", 401, "auth/session_unknown")
-	v.want(t, "POST", "/portal/api/v1/link", `{"email":"rui@acme.example"}`, 202, "{}") // was not invited: there is no letter
+	v.want(t, "POST", "/portal/api/v1/link", `{"email":"rui@acme.example"}`, 204, "") // was not invited: there is no letter
 
 	s.do(t, "ana@example.com", "POST", "/api/v1/contact/"+eva+"/invitation", "{}", 403)
 	s.do(t, "system", "PATCH", "/api/v1/contact/"+eva, fmt.Sprintf(`{"owner":%q}`, s.ana), 200)
@@ -124,8 +121,8 @@ func TestPortal_SignIn(t *testing.T) {
 		t.Errorf("a stranger is told %s, a customer %s", nobody, wrong)
 	}
 
-	s.guest().want(t, "POST", "/portal/api/v1/link", `{"email":"nobody@acme.example"}`, 202, "{}")
-	s.guest().want(t, "POST", "/portal/api/v1/link", `{"email":"EVA@acme.example","language":"sk"}`, 202, "{}")
+	s.guest().want(t, "POST", "/portal/api/v1/link", `{"email":"nobody@acme.example"}`, 204, "")
+	s.guest().want(t, "POST", "/portal/api/v1/link", `{"email":"EVA@acme.example","language":"sk"}`, 204, "")
 	l := sink.Next(t)
 	if l.To != "Eva@Acme.example" || !strings.Contains(l.Text, "15 minút") {
 		t.Errorf("the letter is %+v", l)
@@ -191,13 +188,13 @@ func TestPortal_EveryRoute(t *testing.T) {
 	eva, ana := s.customer(t, s.ids["EvaAcme"]), s.guest()
 	ana.enter(t, "ana")
 	meant := map[string]bool{}
-	for _, r := range s.server.portalRoutes() {
+	for _, r := range s.server.portalRoutes(s.server.routes()) {
 		meant[r.method+" "+r.path] = true
 	}
 	open := 0
 	for _, r := range s.server.routes() {
 		path := strings.NewReplacer("{entity}", "order", "{id}", s.ids["Acme order"], "{node}", "3", "{actor}", "ana").Replace(r.path)
-		if status, answer := eva.ask(r.method, path, "{}"); !r.open && status != http.StatusUnauthorized {
+		if status, answer := eva.ask(r.method, path, "{}"); r.allow != anyone && status != http.StatusUnauthorized {
 			t.Errorf("%s %s with a customer's session: %d %.200s", r.method, path, status, answer)
 		}
 		if r.method == "DELETE" && r.path == "/api/v1/session" || r.path == "/api/v1/changes" {
@@ -205,10 +202,10 @@ func TestPortal_EveryRoute(t *testing.T) {
 		}
 		status, answer := eva.ask(r.method, "/portal"+path, "{}")
 		there := status != http.StatusNotFound && status != http.StatusMethodNotAllowed
-		if there && !meant[r.method+" "+r.path] && !meant[r.method+" /api/v1/{entity}/{id}"] && !meant[r.method+" /api/v1/{entity}"] || r.customer && !there {
+		if there && !meant[r.method+" "+r.path] && !meant[r.method+" /api/v1/{entity}/{id}"] && !meant[r.method+" /api/v1/{entity}"] || r.allow == customers && !there {
 			t.Errorf("%s /portal%s: %d %.200s", r.method, path, status, answer)
 		}
-		if r.customer {
+		if r.allow == customers {
 			open++
 			if status, answer := ana.ask(r.method, "/portal"+path, "{}"); status != http.StatusUnauthorized {
 				t.Errorf("%s /portal%s for who works here: %d %.200s", r.method, path, status, answer)
@@ -374,9 +371,9 @@ func TestPortal_Forgets(t *testing.T) {
 	s.invite(t, s.ids["RuiAcme"])
 	s.do(t, "system", "DELETE", "/api/v1/contact/"+s.ids["EvaAcme"], "", 200)
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), sweepEvery+time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour+time.Second)
 		defer cancel()
-		s.server.sweepPortal(ctx)
+		must(t, accounts.New(*s.server.cfg.Accounts).Run(ctx)) // with a queue that is made in the bubble
 	})
 	if left, err := s.keys.Customers(); err != nil || len(left) != 1 || left[0] != s.ids["RuiAcme"] {
 		t.Errorf("there are keys of %v, %v; want only Rui's", left, err)

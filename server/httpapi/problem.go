@@ -1,11 +1,10 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"net/http"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/fleet/rollout"
@@ -18,12 +17,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-)
-
-// The codes this package adds to those of package crm.
-const (
-	CodeMethod    crm.Code = "method_not_allowed"     // the path exists, the method does not fit it
-	CodeMediaType crm.Code = "unsupported_media_type" // a body that is not application/json
 )
 
 // statuses is the one table of codes and HTTP statuses. A code that is not in
@@ -77,14 +70,14 @@ var statuses = map[crm.Code]int{
 	api.CodeNotServing:        http.StatusServiceUnavailable,
 	api.CodeRestarting:        http.StatusServiceUnavailable,
 	app.CodeStepUp:            http.StatusForbidden,
-	CodeTooMuch:               http.StatusTooManyRequests,
+	app.CodeTooMuch:           http.StatusTooManyRequests,
 	fieldcrypt.CodeNoKeys:     http.StatusServiceUnavailable,
 	fieldcrypt.CodeForgotten:  http.StatusGone,
 	fieldcrypt.CodeForeign:    http.StatusConflict,
-	CodeMethod:                http.StatusMethodNotAllowed,
-	CodeMediaType:             http.StatusUnsupportedMediaType,
+	api.CodeMethod:            http.StatusMethodNotAllowed,
+	api.CodeMediaType:         http.StatusUnsupportedMediaType,
 	identity.CodeSecondFactor: http.StatusUnauthorized,
-	CodeLoad:                  http.StatusTooManyRequests,
+	api.CodeLoad:              http.StatusTooManyRequests,
 	identity.CodeSecondProof:  http.StatusForbidden,
 	identity.CodeTooMany:      http.StatusTooManyRequests,
 	importer.CodeFileType:     http.StatusUnsupportedMediaType,
@@ -107,34 +100,18 @@ var retryAfter = map[crm.Code]string{
 	identity.CodeTooMany: "15",
 }
 
-// problemOf returns the answer to err. What is internal is not told: the log has it.
+// problemOf returns the response to err.
 func problemOf(err error) api.Problem {
-	e := app.ErrorOf(err)
-	status, ok := statuses[e.Code]
-	if !ok {
-		status = http.StatusInternalServerError
-	}
-	p := api.Problem{Type: "/docs/errors#" + string(e.Code), Title: title(e.Code), Status: status,
-		Detail: e.Message, Code: e.Code, Op: e.Op, Item: e.Item}
-	if e.Code == crm.CodeInternal {
-		p.Detail, p.Op, p.Item = "a fault of this node; its log tells more under the request id", "", ""
-	}
-	if r, ok := errors.AsType[*app.Rejection](err); ok {
-		p.Outcome = outcomeText(&r.Outcome)
-	}
+	p := app.Problem(err)
+	p.Status = cmp.Or(statuses[p.Code], http.StatusInternalServerError)
 	return p
 }
 
-func title(code crm.Code) string {
-	s := strings.ReplaceAll(string(code), "_", " ")
-	return strings.ToUpper(s[:1]) + s[1:]
-}
-
 // fail writes the problem of err and logs what is this node's fault.
-func (s *Server) fail(w *recorder, r *http.Request, err error) {
-	p := problemOf(err)
-	w.status, w.look.entry.Outcome = 0, string(p.Code)
-	p.RequestID = w.Header().Get(api.HeaderRequestID)
+func (x *exchange) fail(err error) {
+	s, r, p := x.server, x.r, problemOf(err)
+	x.status, x.outcome = 0, p.Code
+	p.RequestID = x.Header().Get(api.HeaderRequestID)
 	if p.Status == http.StatusInternalServerError {
 		s.log.ErrorContext(r.Context(), "request failed", slog.String("request_id", p.RequestID), slog.String("method", r.Method),
 			slog.String("path", r.URL.Path), slog.Any("error", err))
@@ -142,8 +119,8 @@ func (s *Server) fail(w *recorder, r *http.Request, err error) {
 	if p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden {
 		s.metrics.denied.WithLabelValues(string(p.Code)).Inc()
 	}
-	h := w.Header()
-	for _, name := range []string{"Etag", "Location", "Content-Length"} {
+	h := x.Header()
+	for _, name := range []string{"Etag", "Location", "Content-Length", "Content-Disposition"} {
 		h.Del(name)
 	}
 	h.Set("Content-Type", "application/problem+json")
@@ -158,6 +135,6 @@ func (s *Server) fail(w *recorder, r *http.Request, err error) {
 	if err != nil {
 		panic("httpapi: a problem does not encode: " + err.Error())
 	}
-	w.WriteHeader(p.Status)
-	w.Write(append(body, '\n'))
+	x.WriteHeader(p.Status)
+	x.Write(append(body, '\n'))
 }

@@ -96,7 +96,7 @@ func TestProblem_EveryCode(t *testing.T) {
 	if len(codes) < 28 {
 		t.Fatalf("found %d codes only", len(codes))
 	}
-	for _, code := range append(codes, CodeMethod, CodeMediaType, "site_has_replica") {
+	for _, code := range append(codes, api.CodeMethod, api.CodeMediaType, "site_has_replica") {
 		status, ok := statuses[code]
 		if !ok {
 			t.Errorf("%s has no status", code)
@@ -151,8 +151,7 @@ func TestFailures(t *testing.T) {
 		"corrupt": {func(n app.Node) app.Node { return broken{n, &crm.Error{Code: crm.CodeCorrupt, Message: "checksum"}} }, 500, "corrupt", false},
 	} {
 		var log strings.Builder
-		s := newSite(t, func(c *Config) { c.Logger = logTo(&log) })
-		s.server.cfg.App = s.app(tc.node(s.desk), nil)
+		s := newSite(t, func(c *setup) { c.Core.Logger, c.Core.Node = logTo(&log), tc.node(c.Core.Node) })
 		resp, body := s.send(t, scenario{method: "GET", path: "/api/v1/account"})
 		if resp.StatusCode != tc.status || strings.Contains(body, "/secret") || strings.Contains(body, "boom") {
 			t.Errorf("%s: %d %s", name, resp.StatusCode, body)
@@ -172,7 +171,7 @@ func TestFailures(t *testing.T) {
 
 func TestNew_RefusesHalfAConfig(t *testing.T) {
 	for _, cut := range []func(*Config){
-		func(c *Config) { c.App = nil }, func(c *Config) { c.Role = "boss" }, func(c *Config) { c.Authenticate = nil },
+		func(c *Config) { c.App = nil }, func(c *Config) { c.Authenticate = nil },
 		func(c *Config) { c.Status = nil }, func(c *Config) { c.Registry = nil },
 	} {
 		cfg := newSite(t, nil).server.cfg
@@ -201,7 +200,7 @@ func BenchmarkPointRead(b *testing.B) {
 		r.Header.Set("Authorization", "Bearer "+s.token)
 		b.ReportAllocs()
 		for b.Loop() {
-			s.server.ServeHTTP(discard{http.Header{}}, r)
+			s.server.Server.ServeHTTP(discard{http.Header{}}, r)
 		}
 	})
 }
@@ -210,9 +209,9 @@ func BenchmarkPointRead(b *testing.B) {
 func BenchmarkPointRead_Witness(b *testing.B) {
 	for _, name := range []string{"with", "without"} {
 		b.Run(name, func(b *testing.B) {
-			s := newSite(b, func(c *Config) {
+			s := newSite(b, func(c *setup) {
 				if name == "with" {
-					c.Audit = openAudit(b, b.TempDir())
+					c.Core.Audit = openAudit(b, b.TempDir())
 				}
 			})
 			made := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "description": "A customer of ours"})
@@ -220,7 +219,7 @@ func BenchmarkPointRead_Witness(b *testing.B) {
 			r.Header.Set("Authorization", "Bearer "+s.token)
 			b.ReportAllocs()
 			for b.Loop() {
-				s.server.ServeHTTP(discard{http.Header{}}, r)
+				s.server.Server.ServeHTTP(discard{http.Header{}}, r)
 			}
 		})
 	}

@@ -1,166 +1,199 @@
 package httpapi
 
 import (
+	"encoding/json"
+	"maps"
 	"net/http"
 	"slices"
+	"strconv"
+	"sync/atomic"
 
-	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/accounts"
+	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
 )
-
-// A route is one line of the API. Its path is the metrics' route label.
-type route struct {
-	method, path string
-	under        string // portalPath, or nothing: where the path begins
-	handle       handler
-	open         bool // served without a token
-	whole        bool // for who has all rights: it is about the node itself, or tells of all records
-	proves       bool // people prove by it who they are, so it is served to who has not done so enough
-	customer     bool // for customers too, who serve themselves: it is in the portal as well
-	mends        bool // it shows no records of customers, so that it is served where nobody may see those: see Config.Locked
-}
-
-// fresh reports whether the route asks for a fresh proof of who the caller is: whatever an admin does.
-func (r route) fresh() bool { return r.whole && (r.method != "GET" || taking[r.path]) }
-
-// opening are the routes that let somebody in, or open what is sealed. Who has stolen a token could otherwise
-// give himself the password by which he proves afresh who he is.
-var opening = map[string]bool{"POST /api/v1/user/{id}/password": true, "POST /api/v1/user/{id}/invitation": true, "POST /api/v1/user/{id}/token": true,
-	"POST /api/v1/tokens": true, "POST /api/v1/keys/export": true, "POST /api/v1/node/{id}/recovery": true}
-
-// A handler answers a request of caller; an error becomes a problem, unless the
-// answer has begun.
-type handler func(w http.ResponseWriter, r *http.Request, caller Caller) error
 
 // routes is the API.
 func (s *Server) routes() []route {
-	metrics := scrapes(s.cfg.Registry)
-	return append(slices.Concat(s.signInRoutes(), s.operatorRoutes(), s.placementRoutes()), []route{
-		{method: "GET", path: "/livez", handle: s.live, open: true},
-		{method: "GET", path: "/readyz", handle: s.ready, open: true},
-		{method: "GET", path: "/metrics", open: s.cfg.OpenMetrics, mends: true, handle: func(w http.ResponseWriter, r *http.Request, _ Caller) error {
-			metrics.ServeHTTP(w, r)
-			return nil
-		}},
-		{method: "GET", path: "/openapi.json", customer: true, handle: s.getOpenAPI},
-		{method: "GET", path: "/api/v1/schema", customer: true, handle: s.getSchema},
-		{method: "POST", path: "/api/v1/schema", whole: true, handle: s.design},
-		{method: "GET", path: "/api/v1/{entity}", customer: true, handle: s.list},
-		{method: "POST", path: "/api/v1/{entity}", customer: true, handle: s.create},
-		{method: "GET", path: "/api/v1/{entity}/{id}", customer: true, handle: s.get},
-		{method: "PATCH", path: "/api/v1/{entity}/{id}", customer: true, handle: s.patch},
-		{method: "DELETE", path: "/api/v1/{entity}/{id}", handle: s.remove},
-		{method: "POST", path: "/api/v1/{entity}/{id}/restore", handle: s.restore},
-		{method: "POST", path: "/api/v1/{entity}/{id}/reveal", handle: s.reveal},
-		{method: "GET", path: "/api/v1/{entity}/{id}/history", handle: s.history},
-		{method: "GET", path: "/api/v1/{entity}/{id}/annex", handle: s.annex},
-		{method: "GET", path: "/api/v1/{entity}/{id}/files", handle: s.listFiles},
-		{method: "POST", path: "/api/v1/{entity}/{id}/files", handle: s.attach},
-		{method: "PUT", path: "/api/v1/file/{id}/content", handle: s.storeFile},
-		{method: "GET", path: "/api/v1/file/{id}/content", handle: s.download},
-		{method: "GET", path: "/api/v1/account/{id}/overview", handle: s.overview("account")},
-		{method: "GET", path: "/api/v1/contact/{id}/overview", handle: s.overview("contact")},
-		{method: "GET", path: "/api/v1/lead/{id}/likenesses", handle: s.resembling},
-		{method: "POST", path: "/api/v1/lead/{id}/convert", handle: s.convert},
-		{method: "POST", path: "/api/v1/quote/{id}/order", handle: s.followUp("quote", "order")},
-		{method: "POST", path: "/api/v1/order/{id}/ship", handle: s.followUp("order", "shipment")},
-		{method: "POST", path: "/api/v1/order/{id}/invoice", handle: s.followUp("order", "invoice")},
-		{method: "POST", path: "/api/v1/invoice/{id}/credit", handle: s.followUp("invoice", "credit_note")},
-		{method: "POST", path: "/api/v1/{entity}/{id}/merge", handle: s.merge},
-		{method: "POST", path: "/api/v1/{entity}/{id}/distinguish", handle: s.distinguish},
-		{method: "POST", path: "/api/v1/user/{id}/token", whole: true, handle: s.giveToken(userNamed)},
-		{method: "DELETE", path: "/api/v1/user/{id}/token", whole: true, handle: s.endToken(userNamed)},
-		{method: "POST", path: "/api/v1/contact/{id}/token", whole: true, handle: s.giveToken(customerNamed)},
-		{method: "DELETE", path: "/api/v1/contact/{id}/token", whole: true, handle: s.endToken(customerNamed)},
-		{method: "POST", path: "/api/v1/contact/{id}/invitation", handle: s.inviteCustomer},
-		{method: "POST", path: "/api/v1/{entity}/duplicates", handle: s.findDuplicates},
-		{method: "GET", path: "/api/v1/duplicates", handle: s.listDuplicates},
-		{method: "GET", path: "/api/v1/bin", handle: s.listBin},
-		{method: "POST", path: "/api/v1/undo", handle: s.undo},
-		{method: "GET", path: "/api/v1/views", handle: s.listViews},
-		{method: "POST", path: "/api/v1/views", handle: s.saveView},
-		{method: "GET", path: "/api/v1/favourites", handle: s.listFavourites},
-		{method: "POST", path: "/api/v1/favourites", handle: s.addFavourite},
-		{method: "DELETE", path: "/api/v1/favourites/{id}", handle: s.removeFavourite},
-		{method: "GET", path: "/api/v1/tags", handle: s.listTags},
-		{method: "GET", path: "/api/v1/person/find", handle: s.findPerson},
-		{method: "GET", path: "/api/v1/person/export", handle: s.exportPerson},
-		{method: "POST", path: "/api/v1/person/erase", handle: s.erasePerson},
-		{method: "GET", path: "/api/v1/person/receipt", handle: s.personReceipt},
-		{method: "GET", path: "/api/v1/person/retention", handle: s.previewRetention},
-		{method: "POST", path: "/api/v1/mutations", handle: s.mutate},
-		{method: "POST", path: "/api/v1/mutations/try", handle: s.try},
-		{method: "POST", path: "/api/v1/rules/test", whole: true, handle: s.testRule},
-		{method: "POST", path: applyRulePath, whole: true, handle: s.applyRule},
-		{method: "GET", path: "/api/v1/reports", handle: s.report},
-		{method: "GET", path: "/api/v1/reports/saved", handle: s.savedReports},
-		{method: "GET", path: "/api/v1/reports/file", handle: s.reportFile},
-		{method: "GET", path: "/api/v1/reports/mail", handle: s.mailsReports},
-		{method: "GET", path: "/api/v1/dashboards", handle: s.listDashboards},
-		{method: "GET", path: "/api/v1/dashboards/{id}", handle: s.showDashboard},
-		{method: "GET", path: "/api/v1/dashboards/{id}/file", handle: s.dashboardFile},
-		{method: "GET", path: "/api/v1/search", customer: true, handle: s.search},
-		{method: "GET", path: "/api/v1/agenda", handle: s.agenda},
-		{method: "GET", path: "/api/v1/export", handle: s.export},
-		{method: "GET", path: "/api/v1/attention", handle: s.listAttention},
-		{method: "GET", path: "/api/v1/attention/{id}", handle: s.getAttention},
-		{method: "POST", path: "/api/v1/attention/{id}/resolve", handle: s.resolve},
-		{method: "GET", path: "/api/v1/changes", customer: true, handle: s.changes},
-		{method: "POST", path: "/api/v1/emergencies", handle: s.askEmergency},
-		{method: "POST", path: "/api/v1/emergencies/{id}/approve", handle: s.turnEmergency("approve")},
-		{method: "POST", path: "/api/v1/emergencies/{id}/end", handle: s.turnEmergency("end")},
-		{method: "GET", path: "/api/v1/audit", handle: s.listAudit},
-		{method: "GET", path: "/api/v1/audit/export", handle: s.exportAudit},
-		{method: "GET", path: "/api/v1/audit/verify", handle: s.verifyAudit},
-		{method: "GET", path: "/api/v1/user/{id}/rights", whole: true, handle: s.explainRights},
-		{method: "GET", path: "/api/v1/insider", whole: true, handle: s.listWatched},
-		{method: "POST", path: "/api/v1/insider/{actor}/lift", whole: true, handle: s.lift},
-		{method: "GET", path: "/api/v1/status", mends: true, handle: s.status},
-		{method: "GET", path: "/api/v1/nodes", mends: true, handle: s.nodes},
-		{method: "GET", path: "/api/v1/discovery", mends: true, handle: s.discover},
-		{method: "POST", path: "/api/v1/nodes/{node}/serve", whole: true, handle: s.setNode},
-		{method: "POST", path: "/api/v1/nodes/{node}/drain", whole: true, handle: s.orderNode("drain")},
-		{method: "POST", path: "/api/v1/nodes/{node}/resume", whole: true, handle: s.orderNode("resume")},
-		{method: "POST", path: "/api/v1/nodes/{node}/restart", whole: true, handle: s.orderNode("restart")},
-		{method: "POST", path: "/api/v1/nodes/{node}/thaw", whole: true, handle: s.thaw},
-		{method: "GET", path: "/api/v1/nodes/{node}/held", whole: true, handle: s.held},
-		{method: "POST", path: "/api/v1/node/{id}/recovery", whole: true, handle: s.recovery},
-		{method: "GET", path: "/api/v1/keys", whole: true, handle: s.showKeys},
-		{method: "POST", path: "/api/v1/keys", whole: true, handle: s.rotateKeys},
-		{method: "POST", path: "/api/v1/keys/export", whole: true, handle: s.exportKeys},
-		{method: "GET", path: "/api/v1/outbox", handle: s.outbox},
-		{method: "GET", path: "/api/v1/jobs", handle: s.ofJobs(s.listJobs)},
-		{method: "POST", path: "/api/v1/jobs", handle: s.ofJobs(s.upload)},
-		{method: "GET", path: "/api/v1/jobs/{id}", handle: s.ofJobs(s.getJob)},
-		{method: "DELETE", path: "/api/v1/jobs/{id}", handle: s.ofJobs(s.removeJob)},
-		{method: "POST", path: "/api/v1/jobs/{id}/survey", handle: s.ofJobs(s.survey)},
-		{method: "POST", path: "/api/v1/jobs/{id}/preview", handle: s.ofJobs(s.previewJob)},
-		{method: "GET", path: "/api/v1/jobs/{id}/cells", handle: s.ofJobs(s.wrongCells)},
-		{method: "PUT", path: "/api/v1/jobs/{id}/cells", handle: s.ofJobs(s.fixCells)},
-		{method: "POST", path: "/api/v1/jobs/{id}/start", handle: s.proven(s.ofJobs(s.startJob))},
-		{method: "POST", path: "/api/v1/jobs/{id}/cancel", handle: s.ofJobs(s.turnJob(func(j *jobs.Jobs, id int, _ string) (api.Job, error) { return j.Cancel(id) }))},
-		{method: "POST", path: "/api/v1/jobs/{id}/resume", handle: s.proven(s.ofJobs(s.turnJob((*jobs.Jobs).Resume)))},
-		{method: "POST", path: "/api/v1/jobs/{id}/undo", handle: s.proven(s.ofJobs(s.turnJob((*jobs.Jobs).Undo)))},
-		{method: "GET", path: "/api/v1/jobs/{id}/failed", handle: s.ofJobs(s.failedRows)},
-		{method: "GET", path: "/api/v1/check", mends: true, whole: true, handle: s.check},
-		{method: "GET", path: "/api/v1/backup", mends: true, whole: true, handle: s.backup},
-		{method: "POST", path: "/api/v1/backup", mends: true, whole: true, handle: s.announceBackup},
-		{method: "GET", path: "/api/v1/backup/schedule", whole: true, handle: s.backupSchedule},
-		{method: "POST", path: "/api/v1/backup/run", whole: true, handle: s.runBackup},
-		{method: "GET", path: "/api/v1/raft/peers", mends: true, whole: true, handle: s.listPeers},
-		{method: "DELETE", path: "/api/v1/raft/peers/{id}", whole: true, handle: s.removePeer},
-		{method: "POST", path: "/api/v1/raft/peers/transfer", whole: true, handle: s.transfer},
-		{method: "POST", path: "/api/v1/tokens", whole: true, handle: s.createToken},
-		{method: "GET", path: "/api/v1/wan", mends: true, whole: true, handle: s.showWan},
-		{method: "GET", path: "/api/v1/wan/matrix", whole: true, handle: s.fetched(wanMatrix)},
-		{method: "GET", path: "/api/v1/wan/links", whole: true, handle: s.fetched(wanLinks)},
-		{method: "GET", path: "/api/v1/wan/demand", whole: true, handle: s.fetched(wanDemand)},
-		{method: "GET", path: "/api/v1/wan/history", whole: true, handle: s.ofProber(s.wanHistory)},
-		{method: "POST", path: "/api/v1/wan/probe", whole: true, handle: s.ofProber(wanProbe)},
-		{method: "POST", path: "/api/v1/wan/links", whole: true, handle: s.ofProber(wanRecord)},
-		{method: "POST", path: "/api/v1/wan/import", whole: true, handle: s.ofProber(wanImport)},
-		{method: "DELETE", path: "/api/v1/wan/import", whole: true, handle: s.ofProber(wanClear)},
-		{method: "POST", path: beaconPath, handle: s.ofProber(wanBeacon)},
-		{method: "POST", path: "/api/v1/wan", mends: true, whole: true, handle: s.changeWan},
-	}...)
+	return slices.Concat(s.recordRoutes(), s.salesRoutes(), s.reportRoutes(), s.jobRoutes(), s.accountRoutes(), s.privacyRoutes(),
+		s.nodeRoutes(), s.masterRoutes(), s.placementRoutes(), s.wanRoutes())
+}
+
+// recordRoutes apply to every entity. In a summary, {entity} stands for the entity's label.
+func (s *Server) recordRoutes() []route {
+	const one = "/api/v1/{entity}/{id}"
+	files := records.Files{MaxSize: s.cfg.MaxFile, DetectType: http.DetectContentType}
+	return tagged("records",
+		op("GET /api/v1/{entity}", "list", customers, app.AuditRead, read("list", records.List), "List {entity} records"),
+		op("POST /api/v1/{entity}", "create", customers, app.AuditEdit, call(records.Create), "Create one {entity}", created),
+		op("GET "+one, "get", customers, app.AuditRead, read("point", records.Get), "Get one {entity}"),
+		op("PATCH "+one, "update", customers, app.AuditEdit, call(records.Patch), "Update one {entity}"),
+		op("DELETE "+one, "delete", staff, app.AuditEdit, call(records.Delete), "Delete one {entity}"),
+		op("POST "+one+"/restore", "restore", staff, app.AuditEdit, call(records.Restore), "Restore a deleted {entity}, or undo its merge"),
+		op("GET "+one+"/history", "history", staff, app.AuditRead, read("history", records.History), "List the changes of one {entity}, the newest first"),
+		op("GET "+one+"/annex", "annex", staff, app.AuditRead, read("list", records.Annex), "Get the files and open review items of one {entity}"),
+		op("POST "+one+"/reveal", "reveal", staff, app.AuditRead, call(records.Reveal), "Reveal an encrypted field of one {entity}"),
+		op("POST "+one+"/merge", "merge", staff, app.AuditEdit, call(records.Merge), "Merge one {entity} into another"),
+		op("POST "+one+"/distinguish", "distinguish", staff, app.AuditEdit, call(records.Distinguish), "Mark one {entity} as not a duplicate of another"),
+		op("POST /api/v1/{entity}/duplicates", "find_duplicates", staff, app.AuditRead, read("duplicates", records.FindDuplicates), "Find the records that a new {entity} would duplicate"),
+		op("GET "+one+"/files", "list_files", staff, app.AuditRead, read("list", records.ListFiles), "List the files of one {entity}, the newest first"),
+		op("POST "+one+"/files", "attach", staff, app.AuditEdit, call(files.Attach), "Start or continue the upload of a file to one {entity}"),
+		op("PUT /api/v1/file/{id}/content", "store_file", staff, app.AuditEdit, call(files.Store), "Store bytes of a file", slow),
+		op("GET /api/v1/file/{id}/content", "download_file", staff, app.AuditRead, stream(attachment, mediaBytes), "Download a file", slow),
+
+		op("POST /api/v1/mutations", "mutate", staff, app.AuditEdit, call(records.Mutate), "Edit several records at once, all or none", mayCreate),
+		op("POST /api/v1/mutations/try", "try_mutation", staff, app.AuditRead, call(records.Try), "Preview a mutation, with its totals, and change nothing", waits),
+		op("POST /api/v1/undo", "undo", staff, app.AuditEdit, call(records.Undo), "Undo an edit, except for values that have changed since"),
+		op("GET /api/v1/search", "search", customers, app.AuditRead, read("search", records.Search), "Find records by words or by a telephone number"),
+		op("GET /api/v1/changes", "changes", customers, app.AuditRead, stream(s.changes, "text/event-stream"), "Stream changes as server-sent events: ready, change, reload and ended", slow),
+		op("GET /api/v1/export", "export", staff, app.AuditExport, stream(export, mediaTypes(records.MediaTypes)...), "Export records to a file"),
+		op("GET /api/v1/duplicates", "list_duplicates", staff, app.AuditRead, call(records.Duplicates).measured("duplicates"), "List likely duplicates, the likeliest first", slow),
+		op("GET /api/v1/bin", "list_deleted", staff, app.AuditRead, read("bin", records.Bin), "List deleted records that can be restored"),
+		op("GET /api/v1/tags", "list_tags", staff, app.AuditRead, read("report", records.Tags), "Count the values of a set field"),
+		op("GET /api/v1/views", "list_views", staff, app.AuditRead, read("list", records.Views), "List your saved views and the shared ones"),
+		op("POST /api/v1/views", "save_view", staff, app.AuditEdit, call(records.SaveView), "Save a view, replacing one with the same name", mayCreate),
+		op("GET /api/v1/favourites", "list_favourites", staff, app.AuditRead, read("list", records.Favourites), "List your favorites"),
+		op("POST /api/v1/favourites", "add_favourite", staff, app.AuditEdit, call(records.AddFavourite), "Add a record to your favorites"),
+		op("DELETE /api/v1/favourites/{id}", "remove_favourite", staff, app.AuditEdit, call(records.RemoveFavourite), "Remove a record from your favorites"),
+		op("GET /api/v1/attention", "list_attention", staff, app.AuditRead, read("attention", records.ListAttention), "List the review queue, the newest first"),
+		op("GET /api/v1/attention/{id}", "get_attention", staff, app.AuditRead, read("point", records.GetAttention), "Get an item of the review queue"),
+		op("POST /api/v1/attention/{id}/resolve", "resolve_attention", staff, app.AuditEdit, call(records.Resolve), "Resolve an item of the review queue"),
+
+		op("GET /openapi.json", "", customers, app.AuditDenials, read("point", ofSchema[app.None](s.openAPI)), ""),
+		op("GET /api/v1/schema", "get_schema", customers, app.AuditDenials, read("point", ofSchema[api.SchemaText](func(schema *crm.Schema) any { return records.Describe(schema) })), "Get the live schema", whileDrained),
+		op("POST /api/v1/schema", "change_schema", admins, app.AuditEdit, call(records.Design), "Create or change entities and fields, at a master"),
+		op("POST /api/v1/rules/test", "test_rule", admins, app.AuditRead, call(records.TestRule).measured("report"), "Count the records that would break a rule"),
+		op("POST /api/v1/rules/apply", "apply_rule", admins, app.AuditEdit, call(records.ApplyRule), "Recompute a field for the next page of records", editsCustomers),
+	)
+}
+
+func (s *Server) salesRoutes() []route {
+	return tagged("sales",
+		op("GET /api/v1/account/{id}/overview", "account_overview", staff, app.AuditRead, read("overview", sales.Overview("account")), "Get everything about an account"),
+		op("GET /api/v1/contact/{id}/overview", "contact_overview", staff, app.AuditRead, read("overview", sales.Overview("contact")), "Get everything about a contact"),
+		op("GET /api/v1/lead/{id}/likenesses", "lead_likenesses", staff, app.AuditRead, read("search", sales.Likenesses), "List the accounts and contacts that a lead may already be"),
+		op("POST /api/v1/lead/{id}/convert", "convert_lead", staff, app.AuditEdit, call(sales.Convert), "Convert a lead into an account, a contact and an opportunity"),
+		op("POST /api/v1/quote/{id}/order", "order_quote", staff, app.AuditEdit, call(sales.FollowUp("quote", "order")), "Create an order from an accepted quote"),
+		op("POST /api/v1/order/{id}/ship", "ship_order", staff, app.AuditEdit, call(sales.FollowUp("order", "shipment")), "Ship the rest of an order, or a part"),
+		op("POST /api/v1/order/{id}/invoice", "invoice_order", staff, app.AuditEdit, call(sales.FollowUp("order", "invoice")), "Invoice the rest of an order, or a part"),
+		op("POST /api/v1/invoice/{id}/credit", "credit_invoice", staff, app.AuditEdit, call(sales.FollowUp("invoice", "credit_note")), "Create a credit note for an invoice, or for a part"),
+		op("GET /api/v1/agenda", "agenda", staff, app.AuditRead, read("agenda", sales.Agenda), "List due tasks, reminders and cases, the earliest first"),
+	)
+}
+
+func (s *Server) reportRoutes() []route {
+	r, files := s.cfg.Reports, mediaTypes(reports.MediaTypes)
+	return tagged("reports",
+		op("GET /api/v1/reports", "run_report", staff, app.AuditRead, call(r.Report).measured("report"), "Group, count and sum records"),
+		op("GET /api/v1/reports/file", "export_report", staff, app.AuditExport, call(r.ReportFile).as(files...), "Export a report to a file"),
+		op("GET /api/v1/reports/saved", "list_saved_reports", staff, app.AuditRead, read("list", reports.Saved), "List your saved reports and the shared ones"),
+		op("GET /api/v1/reports/mail", "report_mail_status", staff, app.AuditRead, call(reports.MailStatus), "Check whether this node can send scheduled reports"),
+		op("GET /api/v1/dashboards", "list_dashboards", staff, app.AuditRead, read("list", reports.Dashboards), "List your dashboards and the shared ones"),
+		op("GET /api/v1/dashboards/{id}", "run_dashboard", staff, app.AuditRead, call(r.Dashboard).measured("report"), "Get a dashboard with the results of its reports"),
+		op("GET /api/v1/dashboards/{id}/file", "export_dashboard", staff, app.AuditExport, call(r.DashboardFile).as(files...), "Export a dashboard to a file"),
+	)
+}
+
+func (s *Server) accountRoutes() []route {
+	a := s.cfg.Accounts
+	gated := func(h handler) handler { return h.only(a.Gate != nil, "sign in", "a node where people work") }
+	return tagged("access",
+		op("POST /api/v1/session", "sign_in", anyone, app.AuditSignIn, gated(handle(s.signIn)), "Sign in with a password, a passkey or an invitation", created),
+		op("POST /api/v1/session/passkey", "begin_passkey", anyone, app.AuditSignIn, gated(handle(s.beginPasskey)), "Get the challenge for signing in with a passkey"),
+		op("GET /api/v1/session", "get_session", signingIn, app.AuditRead, handle(s.showSession), "Get the session of this request", whileLocked),
+		op("DELETE /api/v1/session", "sign_out", signingIn, app.AuditSignIn, do(s.signOut), "Sign out", whileLocked),
+		op("POST /api/v1/session/confirm", "confirm_session", signingIn, app.AuditSession, handle(s.confirm), "Authenticate again, which exports and administration need", whileLocked, hashes),
+		op("GET /api/v1/sessions", "list_sessions", staff, app.AuditRead, call(a.Sessions), "List sessions at this node: all for an administrator, otherwise your own", whileDrained),
+		op("DELETE /api/v1/sessions/{id}", "end_session", staff, app.AuditSession, call(a.EndSession), "End a session", whileDrained),
+		op("GET /api/v1/sign-ins", "list_sign_ins", admins, app.AuditRead, call(a.SignIns), "List how each user signs in, and when they were last at this node"),
+		op("GET /api/v1/credentials", "list_credentials", signingIn, app.AuditRead, call(a.Credentials), "List your credentials"),
+		op("POST /api/v1/credentials", "add_credential", signingIn, app.AuditAction, handle(s.addCredential), "Add a password, a passkey or an authenticator app", created, hashes),
+		op("POST /api/v1/credentials/begin", "begin_credential", signingIn, app.AuditAction, handle(s.beginCredential), "Start adding a passkey or an authenticator app"),
+		op("DELETE /api/v1/credentials/{id}", "remove_credential", staff, app.AuditAction, do(s.dropCredential), "Remove one of your credentials"),
+		op("POST /api/v1/user/{id}/password", "set_password", admins, app.AuditAction, gated(call(a.SetPassword)), "Set a user's password", recentLogin, hashes),
+		op("POST /api/v1/user/{id}/invitation", "invite_user", admins, app.AuditAction, gated(call(a.Invite)), "Create a link with which a user sets a password", created, recentLogin),
+		op("POST /api/v1/user/{id}/sign-out", "sign_out_user", admins, app.AuditAction, gated(call(a.SignOut)), "Sign a user out at every node"),
+		op("GET /api/v1/user/{id}/rights", "explain_permissions", admins, app.AuditRead, read("point", accounts.Explain), "Explain what a user may do with a record"),
+		op("POST /api/v1/user/{id}/token", "create_user_token", admins, app.AuditAction, call(a.CreateToken("user")), "Create a user's token for this node", created, recentLogin),
+		op("DELETE /api/v1/user/{id}/token", "revoke_user_token", admins, app.AuditAction, call(a.RevokeToken("user")), "Revoke a user's token for this node"),
+		op("POST /api/v1/contact/{id}/token", "create_customer_token", admins, app.AuditAction, call(a.CreateToken("contact")), "Create a customer's token for this node", created),
+		op("DELETE /api/v1/contact/{id}/token", "revoke_customer_token", admins, app.AuditAction, call(a.RevokeToken("contact")), "Revoke a customer's token for this node"),
+		op("POST /api/v1/contact/{id}/invitation", "invite_customer", staff, app.AuditAction, call(a.InviteCustomer), "Invite a contact to the portal", created),
+		op("POST /api/v1/emergencies", "request_emergency", staff, app.AuditAction, call(accounts.RequestEmergency), "Request break-glass access: a role for at most an hour", created, waits),
+		op("POST /api/v1/emergencies/{id}/approve", "approve_emergency", staff, app.AuditAction, call(accounts.ApproveEmergency), "Approve another user's break-glass access", waits),
+		op("POST /api/v1/emergencies/{id}/end", "end_emergency", staff, app.AuditAction, call(accounts.EndEmergency), "End break-glass access early", waits),
+	)
+}
+
+// customerRoutes exist only in the portal.
+func (s *Server) customerRoutes() []route {
+	routes := tagged("portal",
+		op("GET /api/v1/about", "portal_about", anyone, app.AuditDenials, get(s.aboutPortal), "Get the name and color of the portal"),
+		op("POST /api/v1/link", "portal_request_link", anyone, app.AuditSignIn, do(s.requestLink), "Request a sign-in link by e-mail"),
+		op("POST /api/v1/session", "portal_sign_in", anyone, app.AuditSignIn, handle(s.enterPortal), "Sign in with a link or a password", created),
+		op("GET /api/v1/session", "portal_get_session", customers, app.AuditRead, handle(s.showCustomer), "Get the customer who is signed in"),
+		op("DELETE /api/v1/session", "portal_sign_out", customers, app.AuditSignIn, do(s.leavePortal), "Sign out"),
+		op("POST /api/v1/password", "portal_set_password", customers, app.AuditAction, do(s.setCustomerPassword), "Set your password"),
+	)
+	for i := range routes {
+		routes[i].under = portalPath
+	}
+	return routes
+}
+
+func (s *Server) privacyRoutes() []route {
+	return tagged("privacy",
+		op("GET /api/v1/person/find", "find_person", staff, app.AuditRead, read("search", privacy.Find), "Find the contacts and leads that may be a person"),
+		op("GET /api/v1/person/export", "export_person", staff, app.AuditExport, read("search", privacy.Export), "Export all data about a person", slow),
+		op("POST /api/v1/person/erase", "erase_person", staff, app.AuditAction, call(privacy.Erase), "Erase a person at every node, or preview that", slow),
+		op("GET /api/v1/person/receipt", "get_erasure_receipt", staff, app.AuditRead, read("point", privacy.Receipt(s.cfg.Sign)), "Get the signed receipt of an erasure"),
+		op("GET /api/v1/person/retention", "preview_retention", staff, app.AuditRead, read("search", privacy.PreviewRetention), "Preview what each retention rule would do now", slow),
+		op("GET /api/v1/audit", "list_audit", staff, app.AuditRead, read("list", privacy.ListAudit), "List this node's audit log, the newest first", whileDrained),
+		op("GET /api/v1/audit/export", "export_audit", staff, app.AuditExport, stream(exportAudit, mediaLines), "Export this node's audit log, the oldest first", whileDrained),
+		op("GET /api/v1/audit/verify", "verify_audit", staff, app.AuditRead, call(privacy.VerifyAudit(s.cfg.VerifyAudit)), "Verify this node's audit log", whileDrained, slow),
+		op("GET /api/v1/insider", "list_watched", admins, app.AuditRead, call(privacy.Watched), "List how many records each user has read in this hour"),
+		op("POST /api/v1/insider/{actor}/lift", "lift_limit", admins, app.AuditAction, call(privacy.Lift), "Let a user who has hit the hourly limit continue"),
+	)
+}
+
+// tagged puts routes into one section of the OpenAPI document.
+func tagged(tag string, routes ...route) []route {
+	for i := range routes {
+		routes[i].tag = tag
+	}
+	return routes
+}
+
+func mediaTypes(byFormat map[string]string) []string {
+	return slices.Compact(slices.Sorted(maps.Values(byFormat)))
+}
+
+// ofSchema returns a use case whose result, of type T, depends only on the caller's schema. It
+// caches the last one, because schemas seldom change.
+func ofSchema[T any](build func(*crm.Schema) any) func(*app.Reader, app.None) (app.JSON[T], error) {
+	type document struct {
+		schema *crm.Schema
+		body   []byte
+	}
+	var last atomic.Pointer[document]
+	return func(rd *app.Reader, _ app.None) (app.JSON[T], error) {
+		d := last.Load()
+		if d == nil || d.schema != rd.Schema() {
+			body, err := json.Marshal(build(rd.Schema()))
+			if err != nil {
+				return nil, err
+			}
+			d = &document{rd.Schema(), body}
+			last.Store(d)
+		}
+		if !rd.Limited() { // other users see other parts of the same version
+			rd.Version = "s" + strconv.FormatUint(uint64(d.schema.Version), 10)
+		}
+		return append(rd.Buffer, d.body...), nil
+	}
 }

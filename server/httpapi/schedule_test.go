@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -18,7 +19,9 @@ import (
 func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
-	s := newSite(t, func(c *Config) { c.Self, c.Mail, c.Address = 7, sender, "https://lisbon.example.com" })
+	s := newSite(t, func(c *setup) {
+		c.Core.Self, c.Core.Mail = 7, app.Mailer{Sender: sender, Address: "https://lisbon.example.com"}
+	})
 	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
 	for _, wrong := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
 		fields := api.Fields{"report": report, "every": "day", "to": "ana@example.com"}
@@ -35,7 +38,7 @@ func TestSchedule(t *testing.T) {
 		s.mu.Lock()
 		s.now = s.now.Add(after)
 		s.mu.Unlock()
-		must(t, s.server.mailDue(t.Context(), map[crm.RecordID]time.Time{}))
+		must(t, s.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
 		for range want {
 			if l := sink.Next(t); l.Subject != "Accounts" || len(l.Files) != 1 || !strings.Contains(l.Text, "https://lisbon.example.com/app/reports/"+report) {
 				t.Errorf("the letter is %+v", l)
@@ -49,9 +52,9 @@ func TestSchedule(t *testing.T) {
 	look(24*time.Hour, 2)
 	look(time.Minute, 0)
 	look(5*24*time.Hour, 2)
-	s.server.cfg.Self = 8
+	s.restart(func(c *setup) { c.Core.Self = 8 })
 	look(24*time.Hour, 0)
-	s.server.cfg.Self, sender.Server = 7, "127.0.0.1:1"
+	s.restart(func(c *setup) { c.Core.Self, sender.Server = 7, "127.0.0.1:1" })
 	look(0, 0)
 	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
@@ -66,8 +69,8 @@ func TestSchedule(t *testing.T) {
 func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subjects []string, err error)) {
 	sink := smtpsink.New(t, nil, false, nil)
 	m = newRightsSite(t)
-	m.server.cfg.Self = 7
-	m.server.cfg.Mail = &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Sender = 7, sender })
 	for _, name := range []string{"ana", "rui"} {
 		users = append(users, m.make(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
 	}
@@ -75,7 +78,7 @@ func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subj
 		m.mu.Lock()
 		m.now = m.now.Add(24 * time.Hour)
 		m.mu.Unlock()
-		err = m.server.mailDue(t.Context(), map[crm.RecordID]time.Time{})
+		err = m.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{})
 		for sink.Waiting() > 0 {
 			subjects = append(subjects, sink.Next(t).Subject)
 		}

@@ -14,7 +14,7 @@ import (
 // Who opens a record that is marked is told of to its owner, once an hour.
 func TestVIP(t *testing.T) {
 	m := newRightsSite(t)
-	m.server.guard.node = deskNode
+	m.restart(func(c *setup) { c.Core.Self = deskNode })
 	ids := map[string]string{}
 	made := func(name, entity, fields string) {
 		var w struct{ Record struct{ ID string } }
@@ -41,7 +41,7 @@ func TestVIP(t *testing.T) {
 func TestSecrets(t *testing.T) {
 	m := newRightsSite(t)
 	dir := t.TempDir()
-	m.server.cfg.Audit, m.server.guard.node = openAudit(t, dir), deskNode
+	m.restart(func(c *setup) { c.Core.Audit, c.Core.Self = openAudit(t, dir), deskNode })
 	for _, name := range []string{"ana", "rui"} {
 		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":["sales"],"site":"lisbon"}`, name, name), 201)
 	}
@@ -60,7 +60,7 @@ func TestSecrets(t *testing.T) {
 	if others := m.do(t, "rui@example.com", "GET", "/api/v1/attention?kind=notice", "", 200); !strings.Contains(others, `{"items":[]}`) {
 		t.Errorf("others are told %s", others)
 	}
-	must(t, m.server.cfg.Audit.Close())
+	must(t, m.setup.Core.Audit.Close())
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	must(t, err)
 	for _, file := range files {

@@ -4,18 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
+	"net/url"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/fleet"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/internal/meter"
-	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/internal/probe"
 )
 
 // Serving is what a server does for clients now. Any goroutine may use it.
@@ -80,44 +81,72 @@ func (v *Serving) refusal(role discovery.Role, actor string) error {
 	return nil
 }
 
-// upkeep are routes, beside those for admins, that no other node could answer in this one's place.
-var upkeep = []string{"GET /api/v1/schema", "GET /api/v1/outbox", "GET /api/v1/audit", "GET /api/v1/jobs", "POST /api/v1/jobs/{id}/cancel", "GET /api/v1/sessions", "DELETE /api/v1/sessions"}
-
-// applyRulePath is for admins, but edits customers' records: a drained outbox must not get those.
-const applyRulePath = "/api/v1/rules/apply"
-
 // serveClient handles the request unless clients are to go elsewhere.
-func (s *Server) serveClient(rt route, w http.ResponseWriter, r *http.Request, caller Caller) error {
-	if rt.whole && rt.path != applyRulePath || rt.mends || rt.proves {
-		return rt.handle(w, r, caller)
+func (s *Server) serveClient(x *exchange) error {
+	rt, r := x.route, x.r
+	if rt.allow == admins && !rt.has(editsCustomers) || rt.allow == signingIn || rt.has(whileLocked|whileDrained) {
+		return rt.serve(x)
 	}
-	if rt.method != "GET" { // counted before the look, or a drain could miss it
+	if rt.method != http.MethodGet { // counted before the check, or a drain could miss it
 		s.serving.writes.Add(1)
 		defer s.serving.writes.Add(-1)
 	}
 	role := discovery.Platform
-	if caller.Session != "" || rt.under == portalPath {
+	if x.call.Session != "" || rt.under == portalPath {
 		role = discovery.Application
 	}
-	err := s.serving.refusal(role, caller.Actor)
-	if err == nil || s.isUpkeep(rt, r) {
-		s.countDemand(rt, r, caller)
-		return rt.handle(w, r, caller)
+	if err := s.serving.refusal(role, x.call.Actor); err != nil && !s.aboutCluster(x) {
+		s.serving.refused.WithLabelValues(string(role)).Inc()
+		x.Header().Set("Connection", "close") // a write on a connection that ends with the process has no known outcome
+		return err
 	}
-	s.serving.refused.WithLabelValues(string(role)).Inc()
-	w.Header().Set("Connection", "close") // a write on a connection that ends with the process has no known outcome
-	return err
+	if s.cfg.Prober != nil && rt.allow != admins && !rt.has(notDemand) {
+		s.cfg.Prober.Count(probe.Access{Site: r.Header.Get(api.HeaderSite), Address: x.call.Address, Program: r.Header.Get("Authorization") != "", Edit: rt.audit == app.AuditEdit})
+	}
+	return rt.serve(x)
 }
 
-// isUpkeep reports whether the request is about this node, or about the cluster's own records.
-func (s *Server) isUpkeep(rt route, r *http.Request) (is bool) {
-	if slices.ContainsFunc(upkeep, func(way string) bool { return strings.HasPrefix(rt.method+" "+rt.path, way) }) {
-		return true
+// aboutCluster reports whether a request is for the cluster's own records, which a drained node
+// still serves. A drained branch only reads them, so that its outbox stays empty.
+func (s *Server) aboutCluster(x *exchange) (is bool) {
+	name := x.r.PathValue("entity")
+	if name == "" || x.route.method != http.MethodGet && !s.cfg.App.Env().Master {
+		return false
 	}
-	_, err := s.readAs(r.Context(), discoverer, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		e := rd.Schema().Entity(r.PathValue("entity"))
-		is = e != nil && e.System && (rt.method == "GET" || s.cfg.Role == "master") // a drained outbox stays empty
+	err := x.call.ReadAt(x.ctx(), app.Local, func(rd *app.Reader) error {
+		e := rd.Schema().Entity(name)
+		is = e != nil && e.System
 		return nil
 	})
 	return is && err == nil
+}
+
+// discover adds to the directory whether this node itself would refuse the caller.
+func (s *Server) discover(x *exchange, in fleet.DiscoverInput) (api.Directory, error) {
+	d, err := s.cfg.Fleet.Discover(x.ctx(), &x.call, in)
+	if err != nil {
+		return d, err
+	}
+	if err := s.serving.refusal(d.Role, x.call.Actor); err != nil {
+		d.Refuses = crm.CodeOf(err)
+		x.Header().Set("Connection", "close")
+	}
+	s.serving.asked.WithLabelValues(string(d.Role)).Inc()
+	return d, nil
+}
+
+// sendOn redirects a browser from a node that does not serve the application to one that does.
+func (s *Server) sendOn(x *exchange) error {
+	x.call.Demand = app.Local
+	d, err := s.cfg.Fleet.Discover(x.ctx(), &x.call, fleet.DiscoverInput{Role: string(discovery.Application), Key: x.call.Address})
+	if err != nil {
+		return err
+	}
+	for _, e := range d.Nodes {
+		if e.URL != "" {
+			http.Redirect(x, x.r, e.URL+x.r.URL.RequestURI()+"#site="+url.QueryEscape(d.Site), http.StatusTemporaryRedirect)
+			return nil
+		}
+	}
+	return &crm.Error{Code: api.CodeNotServing, Item: "app", Message: "this node does not serve it now, and knows no other that does: ask an administrator"}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -15,11 +16,11 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/crypto/argon2"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
@@ -61,20 +62,16 @@ func (d *door) open(t *testing.T) {
 	t.Helper()
 	sessions, err := auth.LoadSessions(d.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	cfg := d.server.cfg
-	cfg.Audit, cfg.App = d.log, d.app(d.desk, d.log)
-	cfg.Gate = identity.New(identity.Config{Node: cfg.App.Trusted(app.SignIn), Sessions: sessions, Domain: d.domain, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
-	cfg.Authenticate = func(h string) (string, error) {
+	d.setup.Core.Audit = d.log
+	d.setup.Access.Gate = identity.New(identity.Config{Node: app.New(d.setup.Core).Trusted(app.SignIn), Sessions: sessions, Domain: d.domain, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
+	d.setup.Authenticate = func(h string) (string, error) {
 		actor, ok := strings.CutPrefix(h, "Bearer ")
 		if !ok {
 			return "", &auth.Error{Code: auth.CodeTokenMissing, Msg: "no token"}
 		}
 		return actor, nil
 	}
-	cfg.Registry = prometheus.NewRegistry()
-	server, err := New(cfg)
-	must(t, err)
-	d.server = server
+	d.restart(nil)
 }
 
 // A guest is a browser on another machine.
@@ -499,6 +496,9 @@ func TestSignIn_StepUpOfRights(t *testing.T) {
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, raise, 200, "manager")
 	d.pass(app.RecentLogin)
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"title":"Director"}`, 200, "Director")
+	work, err := jobs.Open(jobs.Config{Dir: t.TempDir(), Node: d.desk, Now: d.clock, Logger: slog.New(slog.DiscardHandler), Replace: func(string, []byte) error { return nil }})
+	must(t, err)
+	d.restart(func(c *setup) { c.Jobs = work })
 	for _, try := range [][3]string{
 		{"PATCH", "/api/v1/user/" + d.ana, `{"roles":["admin"]}`},
 		{"POST", "/api/v1/mutations", `{"ops":[{"op":"set-add","entity":"user","record":"` + d.ana + `","fields":{"roles":["admin"]}}]}`},
@@ -593,7 +593,7 @@ func TestSignIn_ReadOnly(t *testing.T) {
 		{Field: crm.CredentialUser, Value: crm.TextValue(d.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}}}}})
 	sessions, err := auth.LoadSessions(d.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	d.server.cfg.Gate = identity.New(identity.Config{Node: shut{d.desk}, Sessions: sessions, Now: d.clock})
+	d.server.cfg.Accounts.Gate = identity.New(identity.Config{Node: shut{d.desk}, Sessions: sessions, Now: d.clock})
 	d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 }
 
@@ -605,9 +605,9 @@ func TestSignIn_Listening(t *testing.T) {
 	r := httptest.NewRequest("GET", "https://lisbon.example.com/api/v1/changes", nil)
 	r.AddCookie(&http.Cookie{Name: "__Host-session", Value: v.cookies["__Host-session"]})
 	d.pass(20 * time.Minute)
-	must(t, d.server.still(route{}, r))
+	must(t, d.server.recheck(&route{allow: staff}, r))
 	d.pass(10 * time.Minute)
-	if err := d.server.still(route{}, r); crm.CodeOf(err) != crm.CodeUnauthorized {
+	if err := d.server.recheck(&route{allow: staff}, r); crm.CodeOf(err) != crm.CodeUnauthorized {
 		t.Errorf("after half an hour: %v", err)
 	}
 }

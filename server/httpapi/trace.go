@@ -14,7 +14,7 @@ import (
 const slowRequest = time.Second
 
 // beginSpan returns the request with its span. Probes, scrapes and the files of the app have none.
-func (s *Server) beginSpan(rt route, r *http.Request) (*http.Request, *tracing.Request) {
+func (s *Server) beginSpan(rt *route, r *http.Request) (*http.Request, *tracing.Request) {
 	if s.cfg.Tracer == nil || !strings.HasPrefix(rt.path, "/api/") {
 		return r, nil
 	}
@@ -24,22 +24,23 @@ func (s *Server) beginSpan(rt route, r *http.Request) (*http.Request, *tracing.R
 
 // nameSpan tells the client the trace of its request, where a browser's developer tools and
 // OpenTelemetry's instrumentation of pages look for it.
-func (w *recorder) nameSpan() {
-	if w.span != nil {
-		w.Header().Add("Server-Timing", `traceparent;desc="`+w.span.Traceparent()+`"`)
+func (x *exchange) nameSpan() {
+	if x.span != nil {
+		x.Header().Add("Server-Timing", `traceparent;desc="`+x.span.Traceparent()+`"`)
 	}
 }
 
 // endSpan returns the id of the request's trace, "" if there will be none.
-func (s *Server) endSpan(rt route, w *recorder, r *http.Request, took time.Duration) string {
-	if w.span == nil {
+func (s *Server) endSpan(x *exchange, took time.Duration) string {
+	rt, r := x.route, x.r
+	if x.span == nil {
 		return ""
 	}
-	slow := took >= slowRequest && !strings.HasPrefix(w.Header().Get("Content-Type"), "text/event-stream")
+	slow := took >= slowRequest && !strings.HasPrefix(x.Header().Get("Content-Type"), "text/event-stream")
 	attrs := []slog.Attr{slog.String("http.request.method", rt.method), slog.String("http.route", rt.under+rt.path),
-		slog.Int("http.response.status_code", w.status), slog.String("request_id", w.Header().Get(api.HeaderRequestID))}
+		slog.Int("http.response.status_code", x.status), slog.String("request_id", x.Header().Get(api.HeaderRequestID))}
 	if slow {
 		s.log.LogAttrs(r.Context(), slog.LevelInfo, "a request was slow", append(attrs, slog.Duration("took", took))...)
 	}
-	return w.span.End(slow, w.status >= http.StatusInternalServerError, attrs...)
+	return x.span.End(slow, x.status >= http.StatusInternalServerError, attrs...)
 }

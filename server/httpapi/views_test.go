@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -82,9 +83,8 @@ func TestViews(t *testing.T) {
 // viewOfAnother saves a view as somebody else does at this node.
 func (s *site) viewOfAnother(t *testing.T, name string, shared bool) {
 	t.Helper()
-	e := schemaOf(t, s).Entity("saved_view")
-	v := api.View{Name: name, Entity: "account", Shared: shared}
-	s.mustCommit(crm.Request{Actor: "bo", Intent: "view.save", Ops: []crm.Op{fillView(v, e, crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.RecordID{}.Derive(name)})}})
+	_, err := records.SaveView(t.Context(), &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Demand: app.Local}, api.View{Name: name, Entity: "account", Shared: shared})
+	must(t, err)
 }
 
 func TestFavouritesAndTags(t *testing.T) {

@@ -2,18 +2,21 @@ package httpapi
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
@@ -39,7 +42,7 @@ func witnessed(t *testing.T) (s *site, read func() map[string][]audit.Entry) {
 	t.Helper()
 	dir := t.TempDir()
 	l := openAudit(t, dir)
-	s = newSite(t, func(c *Config) { c.Audit = l })
+	s = newSite(t, func(c *setup) { c.Core.Audit = l })
 	return s, func() map[string][]audit.Entry {
 		t.Helper()
 		must(t, l.Close())
@@ -58,7 +61,12 @@ func witnessed(t *testing.T) (s *site, read func() map[string][]audit.Entry) {
 // a stream.
 func (s *site) ask(t *testing.T, method, path, id, token string) (int, string) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader("{}"))
+	return s.askWith(t, method, path, "{}", id, token)
+}
+
+func (s *site) askWith(t *testing.T, method, path, sent, id, token string) (int, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader(sent))
 	must(t, err)
 	req.Header.Set(api.HeaderRequestID, id)
 	req.Header.Set("Content-Type", "application/json")
@@ -80,54 +88,68 @@ func (s *site) ask(t *testing.T, method, path, id, token string) (int, string) {
 
 var shownID = regexp.MustCompile(`"id": ?"([0-9a-f]{8}-[0-9a-f-]{27})"`)
 
-// TestWitness_EveryRoute: there is no way to see a record, or to be refused one, that
-// the witness does not have.
+// TestWitness_EveryRoute compares the audit log with the ids in the bytes of each response, so a use
+// case that forgets to disclose a record fails it. Every denied request is logged too.
 func TestWitness_EveryRoute(t *testing.T) {
 	s, read := witnessed(t)
-	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
-	s.mustCreate(t, "contact", api.Fields{"last_name": "Ortega", "account": account})
-	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Ortega", "company": "Acme"}).Item.ID
-	bodies := map[string]string{}
-	queries := map[string]string{"/api/v1/reports": "?entity=account&measure=count", "/api/v1/search": "?q=acme", "/api/v1/export": "?entity=account&format=jsonl", "/api/v1/{entity}": "?expand=*"}
+	create := func(entity string, fields api.Fields) string { return s.mustCreate(t, entity, fields).Item.ID }
+	post := func(path, body string) {
+		s.run(t, scenario{name: path, method: "POST", path: path, body: body, status: map[bool]int{true: 201, false: 200}[path == "/api/v1/views"]})
+	}
+	owner := create("user", api.Fields{"name": "Ana Reis", "email": "ana@example.com"})
+	account := create("account", api.Fields{"name": "Acme", "owner": owner, "website": "https://acme.example.com"})
+	create("account", api.Fields{"name": "Acme", "website": "https://acme.example.com"})
+	contact := create("contact", api.Fields{"last_name": "Ortega", "email": "eva@example.com", "account": account})
+	lead := create("lead", api.Fields{"last_name": "Ortega", "company": "Acme"})
+	create("activity", api.Fields{"kind": "task", "subject": "Call", "at": "2026-11-20T10:00:00Z", "due_date": "2026-11-22", "account": account})
+	report := create("saved_report", api.Fields{"name": "Contacts", "entity": "contact", "group": "account", "measure": "count"})
+	board := create("dashboard", api.Fields{"name": "Mine"})
+	create("dashboard_card", api.Fields{"dashboard": board, "report": report})
+	post("/api/v1/views", `{"name":"All","entity":"account"}`)
+	post("/api/v1/favourites", `{"entity":"contact","record":"`+contact+`"}`)
+	_, err := s.client.Delete(t.Context(), "lead", create("lead", api.Fields{"last_name": "Gone", "company": "Gone"}), "", 0)
+	must(t, err)
+	s.run(t, scenario{name: "rejected", method: "POST", path: "/api/v1/account", body: `{"id":"` + account + `","name":"Again"}`, status: 409})
+	_, upload := s.send(t, scenario{method: "POST", path: "/api/v1/account/" + account + "/files", body: `{"name":"a.txt","size":2}`})
+	s.run(t, scenario{name: "file", method: "PUT", path: "/api/v1/file/" + shownID.FindStringSubmatch(upload)[1] + "/content?at=0", body: "hi", status: 200})
+
+	ids := map[string]string{"lead": lead, "contact": contact, "dashboards": board}
+	queries := map[string]string{"run_report": "?entity=contact&group=account&measure=count&expand=*", "search": "?q=acme", "export": "?entity=account&format=jsonl", "list": "?expand=*",
+		"get": "?expand=*", "list_duplicates": "?entity=account", "find_person": "?q=eva@example.com", "export_person": "?of=contact:" + contact}
+	bodies := map[string]string{"create": `{"name":"New"}`, "update": `{"owner":null}`, "find_duplicates": `{"name":"Acme","website":"https://acme.example.com"}`,
+		"mutate": `{"ops":[{"op":"create","entity":"account","fields":{"name":"M"}}]}`, "try_mutation": `{"ops":[{"op":"create","entity":"account","fields":{"name":"T"}}]}`,
+		"attach": `{"name":"b.txt","size":2}`, "test_rule": `{"entity":"account","expression":"false"}`, "erase_person": `{"of":["contact:` + contact + `"],"preview":true}`, "undo": `{"dry_run":true}`}
+	responses := map[string]string{}
 	for i, rt := range s.server.routes() {
-		s.pass(time.Second)             // so that strangers are not too many in a minute to have an entry each
-		if i%maxSingle == maxSingle-1 { // from here on strangers are counted together until the minute is over
-			s.mu.Lock()
-			s.now = s.now.Add(time.Minute)
-			s.mu.Unlock()
+		s.pass(time.Second)
+		if i%50 == 49 { // more anonymous requests in one minute would be counted together
+			s.pass(time.Minute)
 		}
-		id := account
-		if strings.HasPrefix(rt.path, "/api/v1/lead/") {
-			id = lead
-		}
-		path := strings.NewReplacer("{entity}", "account", "{id}", id, "{node}", "7").Replace(rt.path)
+		first, _, _ := strings.Cut(strings.TrimPrefix(rt.path, "/api/v1/"), "/")
+		id := cmp.Or(ids[first], account)
 		if rt.method == "DELETE" {
-			path = strings.Replace(path, account, none, 1)
+			id = none
 		}
-		request := strings.NewReplacer("/", ".", "{", "", "}", "").Replace(rt.method + rt.path)
-		_, bodies[request] = s.ask(t, rt.method, path+queries[rt.path], request, s.token)
-		if !rt.open {
+		path, request := strings.NewReplacer("{entity}", "account", "{id}", id, "{node}", "7").Replace(rt.path), strconv.Itoa(i)
+		_, responses[request] = s.askWith(t, rt.method, path+queries[rt.id], cmp.Or(bodies[rt.id], "{}"), request, s.token)
+		if rt.allow != anyone {
 			if status, _ := s.ask(t, rt.method, path, "denied-"+request, "wrong"); status != http.StatusUnauthorized {
 				t.Errorf("%s %s without a token: status %d", rt.method, rt.path, status)
 			}
 		}
 	}
-	entries, shown := read(), 0
-	for _, rt := range s.server.routes() {
-		way := rt.method + " " + rt.path
-		request := strings.NewReplacer("/", ".", "{", "", "}", "").Replace(rt.method + rt.path)
-		if denied := entries["denied-"+request]; !rt.open && (len(denied) != 1 || denied[0].Outcome != "unauthorized" || denied[0].Actor != "" || denied[0].Way != way) {
+	entries, disclosing := read(), map[string]bool{}
+	for i, rt := range s.server.routes() {
+		way, request := rt.method+" "+rt.path, strconv.Itoa(i)
+		if denied := entries["denied-"+request]; rt.allow != anyone && (len(denied) != 1 || denied[0].Outcome != "unauthorized" || denied[0].Actor != "" || denied[0].Way != way) {
 			t.Errorf("%s without a token left %+v", way, denied)
 		}
-		if unseen[way] {
-			continue
-		}
 		left := entries[request]
-		if len(left) == 0 || left[0].Actor != "ana" && !rt.open || left[0].Way != way || left[0].Action == "" {
+		if rt.audit != app.AuditDenials && (len(left) == 0 || left[0].Actor != "ana" && rt.allow != anyone || left[0].Way != way || left[0].Action == "") {
 			t.Errorf("%s left %+v", way, left)
 		}
-		for _, m := range shownID.FindAllStringSubmatch(bodies[request], -1) {
-			shown++
+		for _, m := range shownID.FindAllStringSubmatch(responses[request], -1) {
+			disclosing[rt.id] = true
 			id, err := crm.ParseRecordID(m[1])
 			must(t, err)
 			if !slices.ContainsFunc(left, func(e audit.Entry) bool { return slices.Contains(e.Records, id) }) {
@@ -135,12 +157,11 @@ func TestWitness_EveryRoute(t *testing.T) {
 			}
 		}
 	}
-	if shown < 10 {
-		t.Errorf("only %d records were shown", shown)
-	}
-	for path := range editing {
-		if !slices.ContainsFunc(s.server.routes(), func(rt route) bool { return rt.path == path }) {
-			t.Errorf("there is no route %s", path)
+	for id := range strings.FieldsSeq(`list create get update history annex find_duplicates list_files attach mutate try_mutation search export list_duplicates list_deleted list_views
+		list_favourites list_attention test_rule account_overview contact_overview lead_likenesses agenda run_report list_saved_reports list_dashboards run_dashboard
+		find_person export_person erase_person list_audit list_nodes`) {
+		if !disclosing[id] {
+			t.Errorf("%s has shown no record, so it was not checked", id)
 		}
 	}
 }
@@ -221,32 +242,13 @@ func TestWitness_Flood(t *testing.T) {
 	}
 }
 
-// TestRecorder_Flush: a handler that flushes before it writes sends its own status.
-func TestRecorder_Flush(t *testing.T) {
+// TestExchange_Flush: a handler that flushes before it writes sends its own status.
+func TestExchange_Flush(t *testing.T) {
 	sent := httptest.NewRecorder()
-	w := &recorder{ResponseWriter: sent}
+	w := &exchange{ResponseWriter: sent}
 	w.WriteHeader(http.StatusAccepted)
 	must(t, http.NewResponseController(w).Flush())
 	if sent.Code != http.StatusAccepted || !sent.Flushed {
 		t.Errorf("status %d, flushed: %t", sent.Code, sent.Flushed)
-	}
-}
-
-func TestAppendShown(t *testing.T) {
-	body := `{"items":[{"id":"` + acme + `","name":"{\"id\":\"` + lines + `\"}","owner":{"id":"` + none + `","title":"Ana"}},{"id":"7"},{"id":"` + acme + `"`
-	asked, err := crm.ParseRecordID(none)
-	must(t, err)
-	got := appendShown([]crm.RecordID{asked}, []byte(body))
-	if len(got) != 2 || got[1].String() != acme {
-		t.Errorf("got %v", got)
-	}
-}
-
-func BenchmarkAppendShown(b *testing.B) {
-	record := `{"id":"` + acme + `","entity":"account","token":"12.3.0","name":"Dupont and Sons Limited","city":"Lisbon","country":"PT","phone":"+351 21 555 12 33","owner":{"id":"` + none + `","title":"Ana"},"revenue":{"amount":"120000.00","currency":"EUR"},"notes":"some text that is longer than others"},`
-	body := []byte(strings.Repeat(record, 50))
-	var ids []crm.RecordID
-	for b.Loop() {
-		ids = appendShown(ids[:0], body)
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
 // convert has a clerk make a customer of a lead: NODE lead/ALIAS [account=… contact=…]
@@ -20,7 +19,7 @@ func convert(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	to := api.ConversionText{Account: httpapi.Another, Contact: httpapi.Another}
+	to := api.ConversionText{Account: api.NewRecord, Contact: api.NewRecord}
 	fields := options(args[2:])
 	for name, into := range map[string]*string{"account": &to.Account, "contact": &to.Contact} {
 		if alias, ok := fields[name]; ok {

@@ -15,16 +15,16 @@ var Mutants = []Mutant{
 		Old: "if err := f.f.Sync(); err != nil {", New: "if err := error(nil); err != nil {",
 	},
 	{
-		Name: "records shown that are not on record", File: "server/httpapi/witness.go", Package: "server/httpapi", Test: "TestWitness_EveryRoute",
-		Old: "l.entry.Records = appendShown(l.entry.Records, body)", New: "_ = appendShown(l.entry.Records, body)",
+		Name: "records shown that are not on record", File: "app/encode.go", Package: "server/httpapi", Test: "TestWitness_EveryRoute",
+		Old: "v.Reader.disclose(r.ID)", New: "_ = r.ID",
 	},
 	{
 		Name: "hidden fields that are shown", File: "crm/access/role.go", Package: "server/httpapi", Test: "TestRights_EveryChannelAgrees",
 		Old: "f == nil || !slices.Contains(g.closed[Read], f.ID) && !(nameless", New: "f == nil || !(nameless",
 	},
 	{
-		Name: "shown to who has seen too much", File: "server/httpapi/witness.go", Package: "server/httpapi", Test: "TestInsider",
-		Old: "return cmp.Or(l.log.Add(l.entry), held)", New: "return l.log.Add(l.entry)",
+		Name: "shown to who has seen too much", File: "app/audit.go", Package: "server/httpapi", Test: "TestInsider",
+		Old: "blocked = c.limit(&e, false)", New: "_ = c.limit(&e, false)",
 	},
 	{
 		Name: "shipped before it is durable", File: "replica/push.go", Package: "replica", Test: "TestDoubt_JournalHoldsBackAndGoesOn",

@@ -146,6 +146,14 @@ func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
 	})
 }
 
+func TestLayers_HTTPDoesNotReadTheStore(t *testing.T) {
+	imports(t, func(file, pkg, imported string) {
+		if pkg == "server/httpapi" && imported == module+"store" {
+			t.Errorf("%s imports the store: put the use case in app", file)
+		}
+	})
+}
+
 // maintenance lists the files of the server that commit to the node without app.Write. They edit
 // on the node's own behalf, never for a caller. Do not add to the list.
 var maintenance = []string{"server/erased.go", "server/orders.go", "server/privacy.go", "server/reseal.go"}

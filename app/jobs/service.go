@@ -1,0 +1,197 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A Service offers the jobs of a node to callers. A caller who lacks any permission sees only their
+// own jobs, because a file and its failed rows may hold anything.
+type Service struct{ Jobs *Jobs }
+
+// An ID is the input of a use case about one job.
+type ID struct {
+	Job int `path:"id" doc:"Number of the job"`
+}
+
+// Input is an ID with a request body.
+type Input[B any] struct {
+	ID
+	Body B
+}
+
+// authorize returns a crm.CodeNotFound error unless the caller may see the job.
+func (s Service) authorize(ctx context.Context, c *app.Call, id ID) error {
+	job, err := s.Jobs.Get(ctx, id.Job, 0)
+	if err != nil || job.Actor == c.Actor {
+		return err
+	}
+	limited, err := c.App.Limited(ctx, c.Actor)
+	if limited {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id.Job), Message: "you have no such job; `tradepost job list` shows those you have"}
+	}
+	return err
+}
+
+// authorizeEdits is authorize for running a job. An administrator needs a recent sign-in for that,
+// because the job may change permissions.
+func (s Service) authorizeEdits(ctx context.Context, c *app.Call, id ID) error {
+	limited, err := c.App.Limited(ctx, c.Actor)
+	if err == nil && !limited {
+		err = c.RequireRecentSession(c.App.Now())
+	}
+	if err != nil {
+		return err
+	}
+	return s.authorize(ctx, c, id)
+}
+
+// List returns the jobs, the newest first.
+func (s Service) List(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Job], err error) {
+	limited, err := c.App.Limited(ctx, c.Actor)
+	if err == nil {
+		out.Items = slices.DeleteFunc(s.Jobs.List(), func(j api.Job) bool { return limited && j.Actor != c.Actor })
+	}
+	return out, err
+}
+
+// UploadInput is the input of Upload.
+type UploadInput struct {
+	Name string    `query:"name" doc:"Name of the file; its extension gives the format"`
+	Body io.Reader `contentType:"application/octet-stream"`
+}
+
+// Upload stores a file and returns its job, which is not started.
+func (s Service) Upload(ctx context.Context, c *app.Call, in UploadInput) (api.Job, error) {
+	return s.Jobs.Upload(ctx, in.Name, c.Actor, in.Body)
+}
+
+// GetInput is the input of Get.
+type GetInput struct {
+	ID
+	Timeout api.Duration `query:"timeout" doc:"How long to wait for the end of the job, as 5s; at most 30s"`
+}
+
+// Get returns a job.
+func (s Service) Get(ctx context.Context, c *app.Call, in GetInput) (api.Job, error) {
+	if in.Timeout < 0 || time.Duration(in.Timeout) > api.MaxWait {
+		return api.Job{}, app.Invalid("timeout", "%q is not a time such as 5s, and at most %s", in.Timeout, api.MaxWait)
+	}
+	if err := s.authorize(ctx, c, in.ID); err != nil {
+		return api.Job{}, err
+	}
+	return s.Jobs.Get(ctx, in.Job, time.Duration(in.Timeout))
+}
+
+// Remove deletes a job that is not running, and its file.
+func (s Service) Remove(ctx context.Context, c *app.Call, in ID) (app.None, error) {
+	if err := s.authorize(ctx, c, in); err != nil {
+		return app.None{}, err
+	}
+	return app.None{}, s.Jobs.Remove(in.Job)
+}
+
+// Survey reads the file of an import and maps its columns to fields.
+func (s Service) Survey(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (api.FileProfile, error) {
+	if err := s.authorize(ctx, c, in.ID); err != nil {
+		return api.FileProfile{}, err
+	}
+	plan, err := s.Jobs.Survey(ctx, in.Job, in.Body.ImportSpec)
+	if err != nil {
+		return api.FileProfile{}, err
+	}
+	return plan.FileProfile, nil
+}
+
+// Limits on the rows of a file that one call returns.
+const (
+	previewRows = 20
+	invalidRows = 500
+)
+
+// Preview returns what the first rows of an import would do.
+func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (out api.ImportPreview, err error) {
+	if err := s.authorize(ctx, c, in.ID); err != nil {
+		return out, err
+	}
+	out.Found, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
+	return out, err
+}
+
+// InvalidRowsInput is the input of InvalidRows.
+type InvalidRowsInput struct {
+	ID
+	From  int `query:"from" minimum:"1" maximum:"2147483647" doc:"Position of the first row to return"`
+	Limit int `query:"limit" minimum:"1" maximum:"500" doc:"Maximum number of rows; 500 by default"`
+}
+
+// InvalidRows returns the rows that failed, or would fail, with the cells that are wrong.
+func (s Service) InvalidRows(ctx context.Context, c *app.Call, in InvalidRowsInput) (out api.InvalidRows, err error) {
+	if err := s.authorize(ctx, c, in.ID); err != nil {
+		return out, err
+	}
+	out.Header, out.Items, err = s.Jobs.Wrong(in.Job, max(in.From-1, 0), cmp.Or(in.Limit, invalidRows))
+	return out, err
+}
+
+// Correct replaces cells of a file that is not imported yet.
+func (s Service) Correct(ctx context.Context, c *app.Call, in Input[api.Corrections]) (api.Job, error) {
+	if err := s.authorize(ctx, c, in.ID); err != nil {
+		return api.Job{}, err
+	}
+	return s.Jobs.Fix(in.Job, in.Body.Cells)
+}
+
+// Start queues an import.
+func (s Service) Start(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (api.Job, error) {
+	if err := s.authorizeEdits(ctx, c, in.ID); err != nil {
+		return api.Job{}, err
+	}
+	return s.Jobs.Start(ctx, in.Job, c.Actor, in.Body.ImportSpec, in.Body.DryRun)
+}
+
+// Cancel stops a job.
+func (s Service) Cancel(ctx context.Context, c *app.Call, in ID) (api.Job, error) {
+	if err := s.authorize(ctx, c, in); err != nil {
+		return api.Job{}, err
+	}
+	return s.Jobs.Cancel(in.Job)
+}
+
+// Resume continues a stopped job.
+func (s Service) Resume(ctx context.Context, c *app.Call, in ID) (api.Job, error) {
+	if err := s.authorizeEdits(ctx, c, in); err != nil {
+		return api.Job{}, err
+	}
+	return s.Jobs.Resume(in.Job, c.Actor)
+}
+
+// Undo reverts what a job did.
+func (s Service) Undo(ctx context.Context, c *app.Call, in ID) (api.Job, error) {
+	if err := s.authorizeEdits(ctx, c, in); err != nil {
+		return api.Job{}, err
+	}
+	return s.Jobs.Undo(in.Job, c.Actor)
+}
+
+// FailedRows writes the rows that failed as CSV, with the reasons.
+func (s Service) FailedRows(ctx context.Context, c *app.Call, in ID, w io.Writer) error {
+	if err := s.authorize(ctx, c, in); err != nil {
+		return err
+	}
+	f, err := s.Jobs.Rejected(in.Job)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(w, f)
+	return err
+}

@@ -1,0 +1,79 @@
+package records
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+)
+
+// Undo reverts an edit, except for the values that have changed since. If it fails after some
+// parts, calling it again continues with the rest.
+func Undo(ctx context.Context, c *app.Call, t api.UndoText) (api.Undone, error) {
+	if (t.Node == 0) != (t.Seq == 0) || t.Seq != 0 && t.Part != "" {
+		return api.Undone{}, app.Invalid("seq", "name an edit by node and seq, or a part, or neither for your last edit")
+	}
+	var u *undoing
+	err := c.Read(ctx, func(rd *app.Reader) (err error) {
+		u, err = planUndo(t, rd, c.Actor)
+		if err == nil && access.Empowers(rd.Schema(), slices.Concat(u.groups...)) {
+			err = c.RequireRecentSession(c.App.Now()) // before the first part, so that none is undone alone
+		}
+		return err
+	})
+	if err != nil {
+		return api.Undone{}, err
+	}
+	if !t.DryRun {
+		err = takeBack(ctx, c, u, t.Part != "")
+	}
+	return u.done, err
+}
+
+// undoBytes is what the ops of one edit that takes something back may take, encoded.
+const undoBytes = 48 << 10
+
+// takeBack commits the groups. An edit is taken back whole, unless it does not fit one
+// Mutation; of a mass update some records may be refused, and are left alone.
+func takeBack(ctx context.Context, c *app.Call, u *undoing, each bool) error {
+	for len(u.groups) > 0 {
+		n, size := 0, 0
+		for n < len(u.groups) && (n == 0 || size+sizeOf(u.groups[n]) <= undoBytes && n < crm.MaxOps/4 && !merges(u.groups[n-1])) {
+			size += sizeOf(u.groups[n])
+			n++
+		}
+		if err := takeBackAll(ctx, c, u, u.groups[:n], each); err != nil {
+			return err
+		}
+		u.groups = u.groups[n:]
+	}
+	return nil
+}
+
+// merges reports whether the ops end in a merge, which is the last op of its Mutation.
+func merges(ops []crm.Op) bool { return (&crm.Mutation{Ops: ops}).Merges() }
+
+func sizeOf(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }
+
+func takeBackAll(ctx context.Context, c *app.Call, u *undoing, groups [][]crm.Op, each bool) error {
+	receipt, err := c.Commit(ctx, crm.Request{Intent: "undo", Ops: slices.Concat(groups...)})
+	switch {
+	case err == nil:
+		c.Await(ctx, &receipt)
+		u.done.Edits = append(u.done.Edits, app.Receipt(receipt))
+		return nil
+	case !each || !api.RecordError(crm.CodeOf(err)):
+		return err
+	case len(groups) == 1:
+		u.refuse(groups[0][0].Record.String(), err)
+		return nil
+	}
+	half := len(groups) / 2
+	if err := takeBackAll(ctx, c, u, groups[:half], each); err != nil {
+		return err
+	}
+	return takeBackAll(ctx, c, u, groups[half:], each)
+}

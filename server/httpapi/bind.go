@@ -1,0 +1,328 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"net/url"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+// A binder fills the input of a use case from a request. The input is a struct with these fields:
+//
+//   - parameters, tagged path, query or header, and described by huma's tags doc, required, enum,
+//     minimum and maximum;
+//   - Body, which is decoded from JSON unless it is an io.Reader.
+//
+// A struct that has only other fields is itself the body.
+type binder struct {
+	params []param
+	query  []string     // names of the query parameters
+	body   reflect.Type // nil: none
+	field  reflect.StructField
+}
+
+type param struct {
+	in, name string
+	field    reflect.StructField // Index starts at the input
+	required bool
+	enum     []string
+	min, max int64 // of an integer
+}
+
+var readerType = reflect.TypeFor[io.Reader]()
+
+func newBinder(t reflect.Type) *binder {
+	b := new(binder)
+	b.add(t, nil)
+	if b.params == nil && b.body == nil && t.NumField() > 0 {
+		b.body = t
+	}
+	return b
+}
+
+func (b *binder) add(t reflect.Type, index []int) {
+	for f := range t.Fields() {
+		f.Index = slices.Concat(index, f.Index)
+		if f.Anonymous {
+			b.add(f.Type, f.Index)
+		}
+		if f.Name == "Body" {
+			b.body, b.field = f.Type, f
+		}
+		for _, in := range []string{"path", "query", "header"} {
+			name := f.Tag.Get(in)
+			if name == "" {
+				continue
+			}
+			p := param{in: in, name: name, field: f, required: in == "path" || f.Tag.Get("required") == "true", min: bound(f, "minimum", 0), max: bound(f, "maximum", math.MaxInt64)}
+			if enum := f.Tag.Get("enum"); enum != "" {
+				p.enum = strings.Split(enum, ",")
+			}
+			if b.params = append(b.params, p); in == "query" {
+				b.query = append(b.query, name)
+			}
+		}
+	}
+}
+
+func bound(f reflect.StructField, tag string, none int64) int64 {
+	if n, err := strconv.ParseInt(f.Tag.Get(tag), 10, 64); err == nil {
+		return n
+	}
+	return none
+}
+
+func (b *binder) bind(x *exchange, into reflect.Value) error {
+	query, err := b.readQuery(x)
+	if err != nil {
+		return err
+	}
+	for i := range b.params {
+		p := &b.params[i]
+		var text string
+		switch p.in {
+		case "path":
+			text = x.r.PathValue(p.name)
+		case "query":
+			text = query.Get(p.name)
+		default:
+			text = x.r.Header.Get(p.name)
+		}
+		if text == "" && p.required {
+			return app.Invalid(p.name, "this parameter is required")
+		}
+		if text == "" {
+			continue
+		}
+		if err := p.set(into.FieldByIndex(p.field.Index), text); err != nil {
+			return err
+		}
+	}
+	switch b.body {
+	case nil:
+		return nil
+	case readerType:
+		into.FieldByIndex(b.field.Index).Set(reflect.ValueOf(x.r.Body))
+		return nil
+	}
+	members, err := readObject(x, x.r)
+	if err != nil {
+		return err
+	}
+	return decodeObject(members, into.FieldByIndex(b.field.Index))
+}
+
+// readQuery refuses unknown parameters, because a misspelled one would be ignored silently. It
+// sets how long an edit waits.
+func (b *binder) readQuery(x *exchange) (url.Values, error) {
+	if x.r.URL.RawQuery == "" {
+		return nil, nil
+	}
+	values, err := url.ParseQuery(x.r.URL.RawQuery)
+	if err != nil {
+		return nil, app.Invalid("query", "%v", err)
+	}
+	known := b.query
+	if x.route.has(waits) {
+		known = append(slices.Clip(known), "wait", "timeout")
+		if x.call.Wait, err = parseWait(values.Get("wait"), values.Get("timeout")); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !slices.Contains(known, name) {
+			return nil, app.Invalid(app.Truncate(name), "no such parameter%s", query.Suggest(name, known))
+		}
+		if len(values[name]) > 1 {
+			return nil, app.Invalid(name, "given more than once")
+		}
+	}
+	return values, nil
+}
+
+func (p *param) set(v reflect.Value, text string) (err error) {
+	invalid := func(want string) error { return app.Invalid(p.name, "%q is not %s", app.Truncate(text), want) }
+	switch into := v.Addr().Interface().(type) {
+	case *string:
+		if *into = text; p.enum != nil && !slices.Contains(p.enum, text) {
+			return invalid("one of " + strings.Join(p.enum, ", "))
+		}
+	case *crm.RecordID:
+		*into, err = app.ParseID(p.name, text)
+	case **crm.Token:
+		*into, err = parseIfMatch(text)
+	case *bool:
+		if *into, err = strconv.ParseBool(text); err != nil {
+			return invalid("true or false")
+		}
+	case encoding.TextUnmarshaler:
+		if into.UnmarshalText([]byte(text)) != nil {
+			return invalid(wanted(v.Type()))
+		}
+	default:
+		n, err := strconv.ParseInt(text, 10, 64)
+		switch {
+		case (err != nil || n < p.min) && p.max == math.MaxInt64:
+			return invalid(fmt.Sprintf("a whole number of at least %d", p.min))
+		case err != nil || n < p.min || n > p.max:
+			return invalid(fmt.Sprintf("a whole number from %d to %d", p.min, p.max))
+		case v.CanInt():
+			v.SetInt(n)
+		case v.OverflowUint(uint64(n)):
+			return invalid("a number of that size")
+		default:
+			v.SetUint(uint64(n))
+		}
+	}
+	return err
+}
+
+// defaultWait is how long an edit waits for the masters if the request names no timeout.
+const defaultWait = 5 * time.Second
+
+// parseWait returns how long an edit waits for its outcome; 0 is not at all.
+func parseWait(wait, timeout string) (time.Duration, error) {
+	switch {
+	case wait == "" && timeout == "":
+		return 0, nil
+	case wait != "decided":
+		return 0, app.Invalid("wait", "%q is not known; wait=decided waits for the masters", app.Truncate(wait))
+	case timeout == "":
+		return defaultWait, nil
+	}
+	d, err := time.ParseDuration(timeout)
+	if err != nil || d <= 0 || d > api.MaxWait {
+		return 0, app.Invalid("timeout", "%q is not a time such as 5s, and at most %s", app.Truncate(timeout), api.MaxWait)
+	}
+	return d, nil
+}
+
+// decodeObject fills a struct or a map. Unlike encoding/json it matches names exactly, refuses
+// unknown ones, and says where in the body an error is. The values of a map of any stay JSON, so
+// that no number is rounded.
+func decodeObject(members []member, into reflect.Value) error {
+	t := into.Type()
+	if t.Kind() == reflect.Map {
+		into.Set(reflect.MakeMapWithSize(t, len(members)))
+		for _, m := range members {
+			value := reflect.New(t.Elem()).Elem()
+			if err := decode(m.name, m.raw, value); err != nil {
+				return err
+			}
+			into.SetMapIndex(reflect.ValueOf(m.name).Convert(t.Key()), value)
+		}
+		return nil
+	}
+	fields := jsonFields(t)
+	for _, m := range members {
+		f, ok := fields[m.name]
+		if !ok {
+			return &crm.Error{Code: crm.CodeUnknownField, Item: app.Truncate(m.name), Message: "no such member" + query.Suggest(m.name, slices.Sorted(maps.Keys(fields)))}
+		}
+		if err := decode(m.name, m.raw, into.FieldByIndex(f.Index)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decode fills one value. item names it in errors.
+func decode(item string, raw json.RawMessage, into reflect.Value) error {
+	invalid := func() error { return app.Invalid(app.Truncate(item), "want %s", wanted(into.Type())) }
+	switch v := into.Addr().Interface().(type) {
+	case *any:
+		*v = raw
+		return nil
+	case encoding.TextUnmarshaler:
+		if raw[0] != '"' || json.Unmarshal(raw, v) != nil {
+			return invalid()
+		}
+		return nil
+	case json.Unmarshaler:
+		return v.UnmarshalJSON(raw)
+	}
+	switch kind := into.Kind(); {
+	case raw[0] == 'n' && (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map):
+		return nil
+	case kind == reflect.Pointer:
+		into.Set(reflect.New(into.Type().Elem()))
+		return decode(item, raw, into.Elem())
+	case raw[0] == '{' && (kind == reflect.Struct || kind == reflect.Map):
+		members, err := (&walker{text: raw}).object(1)
+		if err == nil {
+			err = decodeObject(members, into)
+		}
+		if err != nil {
+			return app.InParam(item, err)
+		}
+	case raw[0] == '[' && kind == reflect.Slice:
+		var list []json.RawMessage
+		if err := json.Unmarshal(raw, &list); err != nil {
+			return invalid()
+		}
+		into.Set(reflect.MakeSlice(into.Type(), len(list), len(list)))
+		for i, raw := range list {
+			if err := decode(item+"["+strconv.Itoa(i)+"]", raw, into.Index(i)); err != nil {
+				return err
+			}
+		}
+	case raw[0] == 'n' || json.Unmarshal(raw, into.Addr().Interface()) != nil:
+		return invalid()
+	}
+	return nil
+}
+
+func wanted(t reflect.Type) string {
+	switch t {
+	case reflect.TypeFor[api.Duration]():
+		return `a time such as "10s"`
+	case reflect.TypeFor[time.Time]():
+		return "a time such as 2026-03-02T15:04:05Z"
+	}
+	switch t.Kind() {
+	case reflect.String:
+		return "a text"
+	case reflect.Bool:
+		return "true or false"
+	case reflect.Float64:
+		return "a number"
+	case reflect.Slice:
+		return "a list"
+	case reflect.Struct, reflect.Map:
+		return "a JSON object"
+	}
+	return "a whole number"
+}
+
+var fieldCache sync.Map // reflect.Type → map[string]reflect.StructField
+
+// jsonFields returns the fields of a struct by their names in JSON.
+func jsonFields(t reflect.Type) map[string]reflect.StructField {
+	if fields, ok := fieldCache.Load(t); ok {
+		return fields.(map[string]reflect.StructField)
+	}
+	fields := map[string]reflect.StructField{}
+	for _, f := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if f.IsExported() && name != "-" && (name != "" || !f.Anonymous) {
+			fields[cmp.Or(name, f.Name)] = f
+		}
+	}
+	fieldCache.Store(t, fields)
+	return fields
+}

@@ -1,0 +1,218 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// A checked server fails the test if a response is not what the OpenAPI document declares for its
+// route. Every test of this package goes through one.
+type checked struct {
+	*Server
+	tb   testing.TB
+	seen sync.Map // route and status → *atomic.Int32
+}
+
+// maxChecks bounds how often one server validates a route with one status. Some tests send thousands
+// of requests.
+const maxChecks = 20
+
+func (c *checked) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	out := &tee{ResponseWriter: w}
+	c.Server.ServeHTTP(out, r)
+	if _, isBenchmark := c.tb.(*testing.B); isBenchmark || out.status >= 300 && out.status < 400 {
+		return
+	}
+	if n, _ := c.seen.LoadOrStore(fmt.Sprint(r.Pattern, out.status), new(atomic.Int32)); n.(*atomic.Int32).Add(1) > maxChecks {
+		return
+	}
+	method, path, _ := strings.Cut(r.Pattern, " ")
+	if err := generic(c.Server).check(method, path, out.status, w.Header().Get("Content-Type"), out.body.Bytes()); err != nil {
+		c.tb.Errorf("%s %s: %v\n%.600s", r.Method, r.URL, err, out.body.Bytes())
+	}
+}
+
+type tee struct {
+	http.ResponseWriter
+	status int
+	body   bytes.Buffer
+}
+
+func (t *tee) Unwrap() http.ResponseWriter { return t.ResponseWriter }
+
+func (t *tee) WriteHeader(status int) {
+	t.status = status
+	t.ResponseWriter.WriteHeader(status)
+}
+
+func (t *tee) Write(b []byte) (int, error) {
+	t.body.Write(b)
+	return t.ResponseWriter.Write(b)
+}
+
+// A contract validates responses against an OpenAPI document.
+type contract struct {
+	mu       sync.Mutex
+	doc      any
+	compiler *jsonschema.Compiler
+}
+
+func newContract(doc any) *contract {
+	text, err := json.Marshal(doc)
+	if err != nil {
+		panic(err)
+	}
+	c := &contract{compiler: jsonschema.NewCompiler()}
+	if c.doc, err = jsonschema.UnmarshalJSON(bytes.NewReader(text)); err == nil {
+		err = c.compiler.AddResource("openapi.json", c.doc)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return c
+}
+
+var genericContract struct {
+	sync.Once
+	*contract
+}
+
+// generic returns the contract in which {entity} routes keep their generic types, so that it holds
+// under any schema.
+func generic(s *Server) *contract {
+	genericContract.Do(func() {
+		d := document{newRegistry(), map[string]*huma.PathItem{}}
+		for _, r := range slices.Concat(s.routes(), s.customerRoutes()) {
+			if r.id != "" {
+				d.add(r.method, r.under+r.path, d.operation(&r))
+			}
+			if r.id != "" && r.allow == customers && r.under == "" {
+				d.add(r.method, portalPath+r.path, d.operation(&r))
+			}
+		}
+		d.finishTypes()
+		genericContract.contract = newContract(&huma.OpenAPI{Paths: d.paths, Components: &huma.Components{Schemas: d.types}})
+	})
+	return genericContract.contract
+}
+
+// check ignores what the document does not describe, such as pages.
+func (c *contract) check(method, path string, status int, media string, body []byte) error {
+	at := []string{"paths", path, strings.ToLower(method), "responses", strconv.Itoa(status), "content", mediaJSON, "schema"}
+	switch {
+	case !has(c.doc, at[:3]...):
+		return nil
+	case status >= 400:
+		at = []string{"components", "schemas", "Problem"}
+	case status != http.StatusPartialContent && !has(c.doc, at[:5]...):
+		return fmt.Errorf("status %d is not declared", status)
+	case (media == mediaJSON) != has(c.doc, at...):
+		return fmt.Errorf("media type %q is not declared", media)
+	case media != mediaJSON:
+		return nil
+	}
+	for i, part := range at {
+		at[i] = url.PathEscape(strings.ReplaceAll(part, "/", "~1"))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	schema, err := c.compiler.Compile("openapi.json#/" + strings.Join(at, "/"))
+	if err != nil {
+		return err
+	}
+	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	return schema.Validate(value)
+}
+
+// The types of each entity hold for records that have a value in every field.
+func TestOpenAPI_EntityTypes(t *testing.T) {
+	m := newMatrix(t)
+	c := newContract(m.server.openAPI(m.schema))
+	for _, e := range catalog.Entities() {
+		for _, query := range []string{"", "?expand=*"} {
+			path := "/api/v1/" + e.Name
+			if err := c.check("GET", path, http.StatusOK, mediaJSON, []byte(m.do(t, "system", "GET", path+query, "", 200))); err != nil {
+				t.Errorf("%s%s: %v", path, query, err)
+			}
+		}
+	}
+	if err := c.check("GET", "/api/v1/account", http.StatusOK, mediaJSON, []byte(m.do(t, "system", "GET", "/api/v1/contact", "", 200))); err == nil {
+		t.Error("contacts pass for accounts")
+	}
+}
+
+// No operation takes or returns a value of unknown shape, except where another standard defines it.
+func TestOpenAPI_NothingUntyped(t *testing.T) {
+	doc := newSite(t, nil).document(t)
+	var walk func(at string, schema any)
+	walk = func(at string, schema any) {
+		s, _ := schema.(map[string]any)
+		forms, _ := s["anyOf"].([]any)
+		properties, _ := s["properties"].(map[string]any)
+		rest, typedRest := s["additionalProperties"].(map[string]any)
+		untyped := s["type"] == nil && s["$ref"] == nil && forms == nil || s["type"] == "object" && len(properties) == 0 && !typedRest && s["additionalProperties"] != false
+		if webAuthn := strings.HasPrefix(at, "Protocol") || strings.HasSuffix(at, ".passkey"); untyped && !webAuthn {
+			t.Errorf("%s is untyped: %v", at, s)
+		}
+		for _, form := range forms {
+			walk(at, form)
+		}
+		for name, p := range properties {
+			walk(at+"."+name, p)
+		}
+		if typedRest {
+			walk(at+".*", rest)
+		}
+		if s["items"] != nil {
+			walk(at+"[]", s["items"])
+		}
+	}
+	for name, schema := range dig(doc, "components", "schemas").(map[string]any) {
+		walk(name, schema)
+	}
+	for path, item := range doc["paths"].(map[string]any) {
+		for method, op := range item.(map[string]any) {
+			for _, part := range append(slices.Collect(maps.Values(dig(op, "responses").(map[string]any))), dig(op, "requestBody")) {
+				if schema := dig(part, "content", mediaJSON, "schema"); schema != nil {
+					walk(method+" "+path, schema)
+				}
+			}
+		}
+	}
+}
+
+var update = flag.Bool("update", false, "rewrite docs/openapi.json")
+
+// docs/openapi.json is the document without entities. The web app's types are generated from it.
+func TestOpenAPI_Published(t *testing.T) {
+	const file = "../../docs/openapi.json"
+	want, err := json.MarshalIndent(newSite(t, nil).server.openAPI(new(crm.Schema)), "", " ")
+	must(t, err)
+	if want = append(want, '\n'); *update {
+		must(t, os.WriteFile(file, want, 0o644))
+	}
+	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("docs/openapi.json is out of date (%v): run go test ./server/httpapi -run TestOpenAPI_Published -update", err)
+	}
+}

@@ -1,0 +1,127 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"mime"
+	"net/http"
+	"runtime/pprof"
+	"strconv"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/privacy"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// pieceTimeout is how long a client may take to accept one piece of a download. A master keeps old
+// pages while it sends a backup, so a stalled client must not hold it forever.
+const pieceTimeout = time.Minute
+
+// download sends what write writes as a file. If write fails before its first byte, the client gets
+// the error. If it fails later, the connection is aborted, so that half a file does not look whole.
+func (x *exchange) download(media string, write func(io.Writer) error) error {
+	x.noDeadline()
+	x.Header().Set("Content-Type", media)
+	err := write(pieceWriter{x})
+	if err != nil && x.begun {
+		x.server.log.Warn("a download broke off", "path", x.route.path, "error", err)
+		panic(http.ErrAbortHandler)
+	}
+	return err
+}
+
+type pieceWriter struct{ x *exchange }
+
+func (w pieceWriter) Write(b []byte) (int, error) {
+	if err := http.NewResponseController(w.x).SetWriteDeadline(time.Now().Add(pieceTimeout)); err != nil {
+		return 0, err
+	}
+	return w.x.Write(b)
+}
+
+func export(x *exchange, in records.ExportInput) error {
+	file, err := records.NewExport(x.ctx(), &x.call, in)
+	if err != nil {
+		return err
+	}
+	if in.Reveal {
+		x.Header().Set("Trailer", api.HeaderUnreadable)
+	}
+	err = x.download(file.MediaType, func(w io.Writer) error { return file.Write(x.ctx(), w) })
+	if file.Unreadable > 0 {
+		x.Header().Set(api.HeaderUnreadable, strconv.Itoa(file.Unreadable))
+	}
+	return err
+}
+
+func exportAudit(x *exchange, in privacy.AuditFilter) error {
+	x.Header().Set("Content-Disposition", `attachment; filename="audit.jsonl"`)
+	return x.download(mediaLines, func(w io.Writer) error { return privacy.ExportAudit(x.ctx(), &x.call, in, w) })
+}
+
+const (
+	mediaLines = "application/jsonl"
+	mediaBytes = "application/octet-stream"
+	mediaCSV   = "text/csv; charset=utf-8"
+)
+
+// pictures are the types that a browser may show in a page: none of them can hold a script.
+var pictures = map[string]bool{"image/png": true, "image/jpeg": true, "image/gif": true, "image/webp": true, "image/bmp": true}
+
+// sandbox keeps a browser from running anything of a file, whatever that is.
+const sandbox = "default-src 'none'; sandbox"
+
+func attachment(x *exchange, in app.ByID) error {
+	f, err := records.Content(x.ctx(), &x.call, in)
+	if err != nil {
+		return err
+	}
+	if !pictures[f.Type] {
+		f.Type = mediaBytes
+	}
+	h := x.Header()
+	h.Set("Content-Type", f.Type)
+	h.Set("Content-Security-Policy", sandbox)
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	h.Set("Content-Disposition", cmp.Or(mime.FormatMediaType("attachment", map[string]string{"filename": f.Name}), "attachment"))
+	http.ServeContent(x, x.r, "", time.Time{}, bytes.NewReader(f.Content))
+	return nil
+}
+
+type profileInput struct {
+	Kind     string       `query:"kind" required:"true" enum:"cpu,goroutine,heap"`
+	Duration api.Duration `query:"duration" doc:"Of a CPU profile, as 10s; at most 5m"`
+}
+
+// profile returns a profile for pprof. It has function names and counts, and no contents of memory.
+func profile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
+	var b bytes.Buffer
+	var err error
+	if in.Kind == "cpu" {
+		err = profileCPU(ctx, &b, time.Duration(in.Duration))
+	} else {
+		err = pprof.Lookup(in.Kind).WriteTo(&b, 0)
+	}
+	return app.File{Type: mediaBytes, Content: b.Bytes()}, err
+}
+
+func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
+	if d <= 0 || d > api.MaxProfile {
+		return app.Invalid("duration", "%q is not a time such as 10s, and at most %s", d, api.MaxProfile)
+	}
+	if err := pprof.StartCPUProfile(w); err != nil {
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: "another profile is being taken; wait until it has ended", Err: err}
+	}
+	defer pprof.StopCPUProfile()
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

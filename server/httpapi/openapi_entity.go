@@ -1,0 +1,182 @@
+package httpapi
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// entityTag is the section of an entity. The prefix keeps it apart from the fixed sections.
+func entityTag(e *crm.Entity) string { return "entity " + e.Name }
+
+// addEntity adds the routes of one entity, with its own types in place of the generic ones:
+//
+//	account          a record as it is read
+//	account.create   the body that creates one
+//	account.update   the body that updates one
+//	account.page     a page of a list
+//	account.written  the response to an edit
+func (d document) addEntity(e *crm.Entity, routes []route) {
+	all := d.types.Map()
+	variant := func(of, property string, s *huma.Schema, required ...string) *huma.Schema {
+		out := object(maps.Clone(all[of].Properties), slices.Concat(all[of].Required, required)...)
+		out.Properties[property] = s
+		delete(out.Properties, "records")
+		return out
+	}
+	all[e.Name], all[e.Name+".create"], all[e.Name+".update"] = recordSchema(e), createSchema(e), updateSchema(e)
+	all[e.Name+".page"] = variant("Page", "items", listOf(ref(e.Name)))
+	all[e.Name+".written"] = variant("Written", "record", anyOf(ref(e.Name), null), "record")
+	for _, r := range routes {
+		op := d.operation(&r)
+		op.OperationID, op.Summary, op.Tags = e.Name+"."+r.id, strings.Replace(r.summary, "{entity}", e.Label, 1), []string{entityTag(e)}
+		own := map[string]string{"Item": "", "Page": ".page", "Written": ".written", "Fields": ".create"}
+		switch r.id {
+		case "update", "find_duplicates": // a draft need not be complete
+			own["Fields"] = ".update"
+		case "distinguish": // it returns a record of another entity
+			delete(own, "Written")
+		}
+		specialize := func(content map[string]*huma.MediaType) {
+			for _, media := range content {
+				if suffix, ok := own[strings.TrimPrefix(media.Schema.Ref, schemaPrefix)]; ok {
+					media.Schema = ref(e.Name + suffix)
+				}
+			}
+		}
+		if op.RequestBody != nil {
+			specialize(op.RequestBody.Content)
+		}
+		for _, response := range op.Responses {
+			specialize(response.Content)
+		}
+		d.add(r.method, strings.Replace(r.path, "{entity}", e.Name, 1), op)
+	}
+}
+
+// recordSchema describes the records of e as they are read. A field without a value is absent, or
+// null if the request names it.
+func recordSchema(e *crm.Entity) *huma.Schema {
+	s := object(map[string]*huma.Schema{
+		"id":             formatted("uuid"),
+		app.EntityKey(e): {Type: "string", Enum: []any{e.Name}},
+		app.TokenKey(e):  {Type: "string", Pattern: `^[0-9a-z]+-\d+(-\d+\.(\d+\.)?\d+(-\d+\.\d+)*)?$`, Description: "The state of the record, for If-Match"},
+		"created_at":     formatted("date-time"),
+		"created_by":     text,
+		"updated_at":     formatted("date-time"),
+		"updated_by":     text,
+	}, "id", app.EntityKey(e), app.TokenKey(e))
+	s.Title = e.Label
+	for _, f := range e.Shown() {
+		switch value := valueOf(f); f.Kind {
+		case crm.Sealed:
+			s.Properties[f.Name] = field(f, ref("Sealed"), null)
+		case crm.Link:
+			s.Properties[f.Name] = field(f, value, ref("Titled"), null)
+		default:
+			s.Properties[f.Name] = field(f, value, null)
+		}
+	}
+	return s
+}
+
+func createSchema(e *crm.Entity) *huma.Schema {
+	s := object(map[string]*huma.Schema{"id": {Type: "string", Format: "uuid", Description: "A new one by default"}})
+	for _, f := range e.Shown() {
+		if f.ReadOnly {
+			continue
+		}
+		s.Properties[f.Name] = field(f, valueOf(f), null)
+		if f.Required && f.Default == "" && f.Series == "" {
+			s.Required = append(s.Required, f.Name)
+		}
+	}
+	return s
+}
+
+func updateSchema(e *crm.Entity) *huma.Schema {
+	s := object(map[string]*huma.Schema{})
+	for _, f := range e.Shown() {
+		switch value := valueOf(f); {
+		case f.ReadOnly:
+		case f.Kind == crm.Choices:
+			s.Properties[f.Name] = field(f, value, null, object(map[string]*huma.Schema{"add": value, "remove": value}))
+		case f.Rule() == crm.Counter:
+			s.Properties[f.Name] = field(f, value, null, object(map[string]*huma.Schema{"add": value}))
+		default:
+			s.Properties[f.Name] = field(f, value, null)
+		}
+	}
+	return s
+}
+
+// field describes a field that has one of the forms.
+func field(f *crm.Field, forms ...*huma.Schema) *huma.Schema {
+	s := anyOf(forms...)
+	s.Title, s.Extensions = f.Label, map[string]any{"x-kind": f.Kind.String()}
+	for name, on := range map[string]bool{"x-required": f.Required, "x-unique": f.Unique, "x-immutable": f.Immut} {
+		if on {
+			s.Extensions[name] = true
+		}
+	}
+	if f.Rule() != crm.Latest {
+		s.Extensions["x-conflict-policy"] = f.Rule()
+	}
+	if f.Kind == crm.Link {
+		s.Extensions["x-target"] = f.Target
+	}
+	if f.Default != "" {
+		s.Extensions["x-default"] = f.Default
+	}
+	if f.Max > 0 {
+		s.Description = "At most " + strconv.Itoa(f.Max) + " bytes"
+	}
+	return s
+}
+
+// valueOf describes a value of f as it is written.
+func valueOf(f *crm.Field) *huma.Schema {
+	switch f.Kind {
+	case crm.Integer:
+		return &huma.Schema{Type: "integer", Format: "int64"}
+	case crm.Bool:
+		return &huma.Schema{Type: "boolean"}
+	case crm.Decimal:
+		number := &huma.Schema{Type: "string", Pattern: `^-?\d+(\.\d{1,9})?$`}
+		if f.Money {
+			return anyOf(ref("Money"), number)
+		}
+		return number
+	case crm.Date:
+		return formatted("date")
+	case crm.Instant:
+		return formatted("date-time")
+	case crm.Email:
+		return formatted("email")
+	case crm.URL:
+		return formatted("uri")
+	case crm.Link:
+		return formatted("uuid")
+	case crm.Address:
+		return ref("CrmPostalAddress")
+	case crm.Choice:
+		return optionOf(f)
+	case crm.Choices:
+		return listOf(optionOf(f))
+	}
+	return text
+}
+
+func optionOf(f *crm.Field) *huma.Schema {
+	s := &huma.Schema{Type: "string"}
+	for _, o := range f.Options {
+		s.Enum = append(s.Enum, o.Value)
+	}
+	return s
+}

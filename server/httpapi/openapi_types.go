@@ -1,0 +1,167 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/crm/schemadiff"
+)
+
+const schemaPrefix = "#/components/schemas/"
+
+var (
+	text   = &huma.Schema{Type: "string"}
+	null   = &huma.Schema{Type: "null"}
+	binary = formatted("binary")
+)
+
+func ref(name string) *huma.Schema         { return &huma.Schema{Ref: schemaPrefix + name} }
+func formatted(format string) *huma.Schema { return &huma.Schema{Type: "string", Format: format} }
+func anyOf(s ...*huma.Schema) *huma.Schema { return &huma.Schema{AnyOf: s} }
+func listOf(s *huma.Schema) *huma.Schema   { return &huma.Schema{Type: "array", Items: s} }
+
+func object(properties map[string]*huma.Schema, required ...string) *huma.Schema {
+	return &huma.Schema{Type: "object", Properties: properties, Required: required, AdditionalProperties: false}
+}
+
+// These types stand in for those whose JSON does not follow from their Go type.
+type (
+	valueSchema  struct{}
+	fieldsSchema struct{}
+	itemSchema   struct{}
+	idSchema     struct{}
+	textSchema   struct{}
+	opaqueSchema struct{}
+	designSchema struct{}
+)
+
+func (valueSchema) Schema(huma.Registry) *huma.Schema  { return ref("Value") }
+func (fieldsSchema) Schema(huma.Registry) *huma.Schema { return ref("Fields") }
+func (itemSchema) Schema(huma.Registry) *huma.Schema   { return ref("Item") }
+func (idSchema) Schema(huma.Registry) *huma.Schema     { return formatted("uuid") }
+func (textSchema) Schema(huma.Registry) *huma.Schema   { return formatted("") }
+func (opaqueSchema) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Type: "object", AdditionalProperties: true}
+}
+
+// Schema describes a design: the members of the live schema, of which only the names are required.
+func (designSchema) Schema(r huma.Registry) *huma.Schema {
+	part := func(t reflect.Type, members []string) *huma.Schema {
+		all := r.Schema(t, false, "").Properties
+		out := object(map[string]*huma.Schema{"name": text}, "name")
+		for _, name := range members {
+			out.Properties[name] = anyOf(all[name], null)
+		}
+		return out
+	}
+	entity := part(reflect.TypeFor[api.EntityText](), schemadiff.EntityMembers)
+	entity.Properties["fields"] = listOf(part(reflect.TypeFor[api.FieldText](), schemadiff.FieldMembers))
+	return entity
+}
+
+func alias[From, To any](r huma.Registry) {
+	r.RegisterTypeAlias(reflect.TypeFor[From](), reflect.TypeFor[To]())
+}
+
+func newRegistry() huma.Registry {
+	r := huma.NewMapRegistry(schemaPrefix, typeName)
+	alias[json.RawMessage, valueSchema](r)
+	alias[crm.Value, valueSchema](r)
+	alias[api.Fields, fieldsSchema](r)
+	alias[api.Item, itemSchema](r)
+	alias[crm.RecordID, idSchema](r)
+	alias[crm.Token, textSchema](r)
+	alias[api.Opaque, opaqueSchema](r)
+	alias[schemadiff.Entity, designSchema](r)
+	alias[app.Written, api.Written](r)
+	alias[records.Upload, api.Stored](r)
+	return r
+}
+
+var qualifier = regexp.MustCompile(`[\w./-]*/`)
+
+// typeName names the schema of a Go type. A type outside the API's own packages gets its package as
+// a prefix, and Items[T] becomes TItems. Every name starts with a capital, so no entity has it.
+func typeName(t reflect.Type, hint string) string {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Name() == "" {
+		return hint
+	}
+	var name string
+	for part := range strings.FieldsFuncSeq(qualifier.ReplaceAllString(t.String(), ""), func(r rune) bool { return r == '[' || r == ']' }) {
+		pkg, base, _ := strings.Cut(part, ".")
+		if pkg == "api" || pkg == "httpapi" {
+			pkg = ""
+		}
+		name = capitalized(pkg) + capitalized(base) + name
+	}
+	return name
+}
+
+func capitalized(s string) string { return strings.ToUpper(s[:min(1, len(s))]) + s[min(1, len(s)):] }
+
+// finishTypes adds the schemas that no operation refers to by type, and corrects what huma cannot
+// know.
+func (d document) finishTypes() {
+	of := func(v any) *huma.Schema { return d.types.Schema(reflect.TypeOf(v), true, "") }
+	of(api.Problem{})
+	of(api.ChangeEvent{})
+	of(api.StreamEnd{})
+	plan, all := of(planfile.Plan{}), d.types.Map()
+	value := anyOf(text, &huma.Schema{Type: "number"}, &huma.Schema{Type: "boolean"}, listOf(text), of(api.Money{}), of(crm.PostalAddress{}), of(api.Titled{}), ref("Sealed"), null)
+	for name, schema := range all {
+		matchEncoding(d.types.TypeFromRef(schemaPrefix+name), schema)
+	}
+	value.Description = "The value of a field. Decimals and dates are strings; a link is an id, or an object if it was expanded."
+	all["Value"] = value
+	all["Sealed"] = object(map[string]*huma.Schema{"sealed": {Type: "boolean", Enum: []any{true}}}, "sealed")
+	all["Fields"] = &huma.Schema{Type: "object", Description: "Values by field name; null clears a field", AdditionalProperties: ref("Value")}
+	all["Item"] = &huma.Schema{Type: "object", Description: "A record of any entity. If a field is named entity or token, the record's own is under _entity or _token.", AdditionalProperties: ref("Value"),
+		Properties: map[string]*huma.Schema{"id": formatted("uuid"), "entity": anyOf(text, &huma.Schema{Type: "integer"}), "token": text}, Required: []string{"id"}}
+	item := anyOf(ref("Item"), null)
+	all["Written"].Properties["record"], all["Written"].Properties["records"] = item, listOf(item)
+	all["Trial"].Properties["records"] = listOf(ref("Item"))
+	all["RolloutRequest"].Properties["plan"] = plan
+	all["CrmOpText"].Required = []string{"op", "entity"}
+	for _, code := range slices.Sorted(maps.Keys(statuses)) {
+		all["Problem"].Properties["code"].Enum = append(all["Problem"].Properties["code"].Enum, code)
+	}
+}
+
+// matchEncoding makes the schema of a struct say what encoding/json writes for nil. Package api
+// promises that its lists are never null.
+func matchEncoding(t reflect.Type, s *huma.Schema) {
+	for name, f := range jsonFields(t) {
+		p, tag := s.Properties[name], f.Tag.Get("json")
+		if p == nil {
+			continue
+		}
+		if first := t.Field(f.Index[0]); first.Anonymous && first.Type.Kind() == reflect.Pointer {
+			s.Required = slices.DeleteFunc(s.Required, func(n string) bool { return n == name })
+		}
+		omitted, ours := strings.Contains(tag, ",omit"), t.PkgPath() == reflect.TypeFor[api.Item]().PkgPath()
+		switch kind := f.Type.Kind(); {
+		case strings.HasSuffix(tag, ",string"):
+			s.Properties[name] = text
+		case kind == reflect.Slice && (omitted || ours):
+			for ; p != nil && p.Type == "array"; p = p.Items {
+				p.Nullable = false
+			}
+		case !omitted && (kind == reflect.Pointer && p.Ref != "" || kind == reflect.Map && !ours):
+			s.Properties[name] = anyOf(p, null)
+		}
+	}
+}
