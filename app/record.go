@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -141,4 +142,28 @@ func Exportable(rd *store.Reader, e *crm.Entity) (*store.Reader, error) {
 		err = &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you write these records into a file; ask who may, or an administrator"}
 	}
 	return may, err
+}
+
+// Matches reports whether a record, which may be deleted, satisfies a filter. A nil filter matches all.
+func Matches(rd *store.Reader, where *query.Expr, rec *crm.Record) (ok bool, err error) {
+	ok = where.Match(func(p *query.Path) crm.Value {
+		if p.Link == nil {
+			return p.Of(rec.Value(p.Field.ID))
+		}
+		linked, linkErr := rd.Record(p.Entity.ID, rec.Value(p.Link.ID).Link())
+		err = cmp.Or(err, linkErr)
+		return p.Value(linked)
+	})
+	return ok && err == nil, err
+}
+
+// DeletedWithParent reports whether a record was deleted with its parent, so that restoring the
+// parent restores it too.
+func DeletedWithParent(rd *store.Reader, e *crm.Entity, rec *crm.Record) (bool, error) {
+	f := e.Field(e.Parent)
+	if !e.Owned || f == nil {
+		return false, nil
+	}
+	parent, err := rd.Record(rd.Schema().Entity(f.Target).ID, rec.Value(f.ID).Link())
+	return parent != nil && parent.Deleted && parent.Stamp == rec.Stamp, err
 }

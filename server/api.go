@@ -51,7 +51,7 @@ func (n *Node) apiConfig() httpapi.Config {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	return jobs.Config{Dir: n.set.data("jobs"), Node: n.app.Trusted(app.Job), Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
+	return jobs.Config{Dir: n.set.data("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
 		Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 }
 

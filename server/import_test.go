@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/tradepost-crm/tradepost/app/importer"
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -191,7 +191,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 
 // A lockstep node learns each outcome before Commit returns, as a branch near its master may.
 type lockstep struct {
-	importer.Node
+	app.Node
 	before func(crm.Request) error
 }
 
@@ -211,8 +211,9 @@ func (n lockstep) Commit(ctx context.Context, req crm.Request) (crm.Receipt, err
 // lockstepJobs runs another job service on the branch. before, unless nil, is called before each commit.
 func lockstepJobs(t *testing.T, branch *running, before func(crm.Request) error) *jobs.Jobs {
 	t.Helper()
-	cfg := branch.jobsConfig()
-	cfg.Dir, cfg.Node = t.TempDir(), lockstep{cfg.Node, before}
+	cfg, core := branch.jobsConfig(), branch.appConfig()
+	core.Node = lockstep{core.Node, before}
+	cfg.Dir, cfg.App = t.TempDir(), app.New(core)
 	j, err := jobs.Open(cfg)
 	must(t, err)
 	var running sync.WaitGroup

@@ -106,9 +106,9 @@ func testSealed(t *testing.T) {
 		Guards: []api.GuardText{{Kind: "equals", Entity: "contact", Record: silva, Field: "national_id", Value: json.RawMessage(`"` + offline + `"`)}}}, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("an edit depends on what is sealed: %v", err)
 	}
-	for _, m := range []client.MassUpdate{{Verb: "patch", Entity: "contact", Name: "national_id=" + offline, Set: api.Fields{"national_id": offline}},
-		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offline + `"`, Set: api.Fields{"title": "x"}}} {
-		if _, err := branch.api.MassUpdate(ctx, m, func(client.MassResult) {}); crm.CodeOf(err) != crm.CodeInvalid {
+	for _, m := range []api.MassUpdate{{Verb: "patch", Entity: "contact", Name: "national_id=" + offline, Set: rawSet("national_id", offline)},
+		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offline + `"`, Set: rawSet("title", "x")}} {
+		if _, err := branch.api.StartMassUpdate(ctx, m); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("a mass update notes what is sealed: %v", err)
 		}
 	}

@@ -125,7 +125,7 @@ const keysCheck = 250 * time.Millisecond
 // awaitsKeys reports whether the job's file cannot be read until the masters send the keys. A branch
 // keeps them in memory only, so it has none after a restart.
 func (j *Jobs) awaitsKeys(w *work) bool {
-	if j.cfg.Sealing == nil {
+	if j.cfg.Sealing == nil || w.Mass != nil {
 		return false
 	}
 	missing := j.cfg.Sealing()
@@ -150,7 +150,7 @@ func (j *Jobs) watch(ctx context.Context) {
 	}
 	w, seq := j.list[i], j.list[i].Awaits
 	j.mu.Unlock()
-	if _, err := j.cfg.Node.Await(ctx, seq); err != nil && ctx.Err() != nil {
+	if _, err := j.node.Await(ctx, seq); err != nil && ctx.Err() != nil {
 		return // the job meets any other error itself, and reports it
 	}
 	for j.awaitsKeys(w) {

@@ -31,6 +31,7 @@ const (
 	failedName  = "failed.csv"
 	pendingName = "pending"
 	fixesName   = "fixes"
+	planName    = "plan"
 )
 
 // stateVersion is the version of job.json.
@@ -90,7 +91,7 @@ func (j *Jobs) load() error {
 		default:
 			j.list = append(j.list, w)
 			if err := j.shed(w); err != nil {
-				return err
+				j.cfg.Logger.Error("the files of a finished job could not be cleaned up", "job", id, "error", err)
 			}
 		}
 	}
@@ -103,6 +104,8 @@ func (j *Jobs) load() error {
 func (j *Jobs) shed(w *work) error {
 	var names []string
 	switch {
+	case w.State == api.JobDone && w.Mass != nil:
+		return j.shrinkPlan(w.ID)
 	case w.State == api.JobDone && !w.DryRun:
 		names = []string{fileName, fixesName, pendingName}
 	case w.State == api.JobUndone:
@@ -143,12 +146,18 @@ func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api
 	if err := importer.Judge(name, head); err != nil {
 		return api.Job{}, err
 	}
+	return j.create("upload", api.Job{State: api.JobUploaded, Actor: actor, File: api.JobFile{Name: name}}, func(job *api.Job) error { return j.take(ctx, job, body) })
+}
+
+// create gives a job its id and directory, has fill write its files, and adds it to the list.
+func (j *Jobs) create(op string, job api.Job, fill func(*api.Job) error) (api.Job, error) {
 	j.mu.Lock()
 	id := j.next
 	j.next++
 	j.mu.Unlock()
 	now := j.cfg.Now().UTC()
-	w := &work{Job: api.Job{ID: id, State: api.JobUploaded, Actor: actor, Created: now, Changed: now, File: api.JobFile{Name: name}}}
+	job.ID, job.Created, job.Changed = id, now, now
+	w := &work{Job: job}
 	err := os.MkdirAll(j.path(id, ""), 0o700)
 	for _, dir := range []string{filepath.Dir(j.cfg.Dir), j.cfg.Dir} { // in which a name is new
 		if err == nil {
@@ -156,18 +165,19 @@ func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api
 		}
 	}
 	if err == nil {
-		err = j.take(ctx, &w.Job, body)
+		err = fill(&w.Job)
 	}
 	if err == nil {
 		err = j.save(w)
 	}
 	if err != nil {
-		return api.Job{}, errors.Join(ofDisk("upload", err), os.RemoveAll(j.path(id, "")))
+		return api.Job{}, errors.Join(ofDisk(op, err), os.RemoveAll(j.path(id, "")))
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.list = append(j.list, w)
 	sortByID(j.list)
+	j.nudge()
 	return cloneJob(&w.Job), nil
 }
 
@@ -226,6 +236,9 @@ func (j *Jobs) Rejected(id int) (io.ReadCloser, error) {
 	}
 	if !w.Failed {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: "job " + strconv.Itoa(id), Message: "no row of it has failed"}
+	}
+	if w.Mass != nil {
+		return j.massProblems(id)
 	}
 	return j.open(j.path(id, failedName), os.O_RDONLY)
 }

@@ -54,6 +54,10 @@ func countReason(j *api.Job, code crm.Code, of string) {
 func cloneJob(j *api.Job) api.Job {
 	c := *j
 	c.Reasons, c.First, c.Left = slices.Clone(j.Reasons), slices.Clone(j.First), slices.Clone(j.Left)
+	if j.Mass != nil {
+		mass := *j.Mass
+		c.Mass = &mass
+	}
 	if j.Undo != nil {
 		undone := *j.Undo
 		c.Undo = &undone

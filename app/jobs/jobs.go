@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -25,7 +26,7 @@ import (
 // Config says where jobs live and what they work on.
 type Config struct {
 	Dir  string // is made when the first file comes
-	Node importer.Node
+	App  *app.App
 	Site string // that imports
 	Keys Keys   // of the files; nil: they lie open
 	// Sealing returns why no sealed field can be filled here now. Nil: they can be.
@@ -42,6 +43,7 @@ type Config struct {
 // Jobs are the jobs of a node. Its methods may be called by any goroutine.
 type Jobs struct {
 	cfg  Config
+	node app.Node      // not scoped to a user; for bookkeeping
 	wake chan struct{} // holds a token when a job may wait
 	took *prometheus.HistogramVec
 
@@ -103,7 +105,7 @@ func Open(c Config) (*Jobs, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	j := &Jobs{cfg: c, took: newDurations(), wake: make(chan struct{}, 1), next: 1, moved: make(chan struct{})}
+	j := &Jobs{cfg: c, node: c.App.Trusted(app.Job), took: newDurations(), wake: make(chan struct{}, 1), next: 1, moved: make(chan struct{})}
 	return j, j.load()
 }
 
@@ -172,11 +174,14 @@ func (j *Jobs) Survey(ctx context.Context, id int, spec api.ImportSpec) (*import
 }
 
 // survey reads at most so many rows of the file, all of them if most is 0. It returns as whom.
-func (j *Jobs) survey(ctx context.Context, id int, spec api.ImportSpec, most int) (*importer.Plan, clerk, error) {
-	who := j.clerk("")
+func (j *Jobs) survey(ctx context.Context, id int, spec api.ImportSpec, most int) (*importer.Plan, actorNode, error) {
+	who := j.as("")
 	j.mu.Lock()
 	w, err := j.find(id)
 	var name string
+	if err == nil && w.Mass != nil {
+		err = misfit(w, "this job is a mass update and has no file")
+	}
 	if err == nil {
 		who.actor, name = w.Actor, w.File.Name
 	}
@@ -247,9 +252,12 @@ func (j *Jobs) Resume(id int, actor string) (api.Job, error) {
 	})
 }
 
-// Undo takes back what a job did.
+// Undo reverts an import. A mass update is reverted by a job of its own: see [Jobs.StartMass].
 func (j *Jobs) Undo(id int, actor string) (api.Job, error) {
 	return j.turn(id, func(w *work) error {
+		if w.Mass != nil {
+			return misfit(w, "this job is not an import; undo a mass update with `tradepost mass undo %s`", cmp.Or(w.Mass.MassUpdate, "ID"))
+		}
 		if w.State != api.JobStopped && w.State != api.JobPending && w.State != api.JobDone || w.DryRun {
 			return misfit(w, "only what was done and has ended can be taken back; this job is %s", w.State)
 		}

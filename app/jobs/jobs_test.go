@@ -154,12 +154,12 @@ func TestJobs_UndoLeavesWhatItsActorEntered(t *testing.T) {
 		{Field: field(o, "external_id"), Value: crm.TextValue("A")}, {Field: field(o, "name"), Value: crm.TextValue("Acme")}}}}})
 	j, _ := o.service(t.TempDir())
 	phone := field(o, "phone")
-	j.cfg.Node = &busy{office: o, then: func() {
+	j.use(&busy{office: o, then: func() {
 		for _, name := range []string{"Acme", "Bolt"} {
 			rec := o.accounts()[name]
 			o.edit(crm.Request{Actor: "ana", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}}}})
 		}
-	}}
+	}})
 	id := begin(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,\nC,Cog,\n", accounts)
 	ended(t, j, id)
 	_, err := j.Undo(id, "ana")
@@ -315,7 +315,7 @@ func TestJobs_PurgeMeetsJob(t *testing.T) {
 			runtime.Gosched()
 		}
 	}}
-	j.cfg.Node = b
+	j.use(b)
 	id := begin(t, j, "external_id,name\n"+strings.Repeat("A,Acme\nB,Bolt\nA,Ajax\n", 50), accounts)
 	if got := ended(t, j, id); got.State != api.JobDone || got.Counts.Rows() != 150 {
 		t.Errorf("%s %+v %v", got.State, got.Counts, got.Error)
@@ -345,7 +345,7 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	d := &deaf{office: o, asked: make(chan struct{})}
 	d.hears.Store(true)
 	j, _ := o.service(t.TempDir())
-	j.cfg.Node = d
+	j.use(d)
 	job, err := j.Upload(t.Context(), "a.csv", "ana", strings.NewReader("external_id,name\nA,Acme\n"))
 	must(t, err)
 	plan, err := j.Survey(t.Context(), job.ID, accounts)

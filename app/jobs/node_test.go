@@ -157,7 +157,7 @@ func plain(tb testing.TB, j *Jobs, path string) []byte {
 // service returns the jobs in dir, which run until the test ends or stop is called.
 func (o *office) service(dir string) (j *Jobs, stop func()) {
 	o.tb.Helper()
-	j, err := Open(Config{Dir: dir, Node: app.New(app.Config{Node: o, Audit: o.audit}).Trusted(app.Job), Site: "lisbon", Keys: &keys, Sealing: o.sealing, Logger: slog.New(slog.DiscardHandler), MinFree: 1,
+	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: o, Audit: o.audit}), Site: "lisbon", Keys: &keys, Sealing: o.sealing, Logger: slog.New(slog.DiscardHandler), MinFree: 1,
 		Now:     func() time.Time { return noon },
 		Replace: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
 	must(o.tb, err)
@@ -167,4 +167,10 @@ func (o *office) service(dir string) (j *Jobs, stop func()) {
 	stop = func() { cancel(); running.Wait() }
 	o.tb.Cleanup(stop)
 	return j, stop
+}
+
+// use replaces the node of a service that has no job yet.
+func (j *Jobs) use(n app.Node) {
+	j.cfg.App = app.New(app.Config{Node: n})
+	j.node = j.cfg.App.Trusted(app.Job)
 }

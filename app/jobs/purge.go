@@ -49,6 +49,9 @@ func (j *Jobs) purge(ctx context.Context, w *work) error {
 	if err := j.purgeTitles(ctx, w); err != nil {
 		return err
 	}
+	if w.Mass != nil {
+		return j.purgePlan(ctx, w.ID)
+	}
 	path := j.path(w.ID, editsName)
 	if _, err := os.Stat(path); err != nil {
 		return err
@@ -82,7 +85,7 @@ func (j *Jobs) purge(ctx context.Context, w *work) error {
 }
 
 func (j *Jobs) look(ctx context.Context, fn func(*store.Reader) error) error {
-	_, err := j.cfg.Node.Read(ctx, crm.Demand{Level: crm.Local}, fn)
+	_, err := j.node.Read(ctx, crm.Demand{Level: crm.Local}, fn)
 	return err
 }
 
@@ -96,7 +99,10 @@ func holds(rd *store.Reader, e crm.EntityID, id crm.RecordID) (bool, error) {
 	return rec != nil && rec.Forgotten() == 0, err
 }
 
-// purgeTitles forgets how the records are called that an undo has left.
+// purgedMessage replaces a message about a record that was purged.
+const purgedMessage = "the record is no longer at this node"
+
+// purgeTitles removes the titles of, and messages about, purged records that a job left unchanged.
 func (j *Jobs) purgeTitles(ctx context.Context, w *work) error {
 	j.mu.Lock()
 	left := slices.Clone(w.Left)
@@ -106,7 +112,7 @@ func (j *Jobs) purgeTitles(ctx context.Context, w *work) error {
 		for i, l := range left {
 			id, err := crm.ParseRecordID(l.ID)
 			e := rd.Schema().Entity(l.Entity)
-			if err != nil || e == nil || l.Title == "" {
+			if err != nil || e == nil || l.Why == purgedMessage {
 				continue
 			}
 			held, err := holds(rd, e.ID, id)
@@ -114,7 +120,7 @@ func (j *Jobs) purgeTitles(ctx context.Context, w *work) error {
 				return err
 			}
 			if !held {
-				left[i].Title, changed = "", true
+				left[i].Title, left[i].Why, changed = "", purgedMessage, true
 			}
 		}
 		return nil

@@ -76,7 +76,7 @@ func (j *Jobs) ready(ctx context.Context) bool {
 
 // seq returns the node, and the number of its newest edit.
 func (j *Jobs) seq(ctx context.Context) (crm.Mark, error) {
-	f, err := j.cfg.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
+	f, err := j.node.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
 	return f.Mark, err
 }
 
@@ -92,6 +92,9 @@ func (j *Jobs) do(ctx context.Context, w *work) {
 		return
 	}
 	act, end := j.doImport, api.JobDone
+	if w.Mass != nil {
+		act = j.doMass
+	}
 	switch w.State {
 	case api.JobUndoing:
 		act, end = j.doUndo, api.JobUndone
@@ -192,7 +195,7 @@ func (j *Jobs) doImport(ctx context.Context, w *work) error {
 			return err
 		}
 	}
-	run := importer.Run{Node: j.clerk(w.Actor), Actor: w.Actor, Dry: w.DryRun, From: w.Offset, Log: func([]importer.Edit) error { return nil }}
+	run := importer.Run{Node: j.as(w.Actor), Actor: w.Actor, Dry: w.DryRun, From: w.Offset, Log: func([]importer.Edit) error { return nil }}
 	var edits *editLog
 	if !w.DryRun {
 		var err error
@@ -313,7 +316,7 @@ func (j *Jobs) doUndo(ctx context.Context, w *work) error {
 	}
 	back := slices.DeleteFunc(slices.Clone(w.Windows), func(win window) bool { return !win.Undo })
 	var left []api.JobLeft
-	u := importer.Undo{Node: j.clerk(w.Actor), Actor: w.Actor, Own: w.Windows.have, Back: back.have,
+	u := importer.Undo{Node: j.as(w.Actor), Actor: w.Actor, Own: w.Windows.have, Back: back.have,
 		Left: func(entity string, id crm.RecordID, title, why string) {
 			left = append(left, api.JobLeft{Entity: entity, ID: id.String(), Title: title, Why: why})
 		}}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/mass"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -60,6 +61,9 @@ func (s Service) List(ctx context.Context, c *app.Call, _ app.None) (out api.Ite
 	if err == nil {
 		out.Items = slices.DeleteFunc(s.Jobs.List(), func(j api.Job) bool { return limited && j.Actor != c.Actor })
 	}
+	for _, job := range out.Items {
+		disclose(c, job.Left)
+	}
 	return out, err
 }
 
@@ -88,7 +92,18 @@ func (s Service) Get(ctx context.Context, c *app.Call, in GetInput) (api.Job, er
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Get(ctx, in.Job, time.Duration(in.Timeout))
+	job, err := s.Jobs.Get(ctx, in.Job, time.Duration(in.Timeout))
+	disclose(c, job.Left)
+	return job, err
+}
+
+// disclose notes for the audit log that a result names the records.
+func disclose(c *app.Call, list []api.JobLeft) {
+	for _, left := range list {
+		if id, err := crm.ParseRecordID(left.ID); err == nil {
+			c.Disclose(id)
+		}
+	}
 }
 
 // Remove deletes a job that is not running, and its file.
@@ -156,6 +171,29 @@ func (s Service) Start(ctx context.Context, c *app.Call, in Input[api.ImportRequ
 		return api.Job{}, err
 	}
 	return s.Jobs.Start(ctx, in.Job, c.Actor, in.Body.ImportSpec, in.Body.DryRun)
+}
+
+// PreviewMass returns what a mass update would do, and changes nothing.
+func (s Service) PreviewMass(ctx context.Context, c *app.Call, in api.MassUpdate) (api.MassPreview, error) {
+	return app.Query(ctx, c, func(rd *app.Reader) (api.MassPreview, error) {
+		plan, err := mass.Select(rd.Reader, in, crm.RecordID{})
+		if err != nil {
+			return api.MassPreview{}, err
+		}
+		c.Cost(len(plan.Targets))
+		preview, err := plan.Preview(rd)
+		disclose(c, preview.Left)
+		return preview, err
+	})
+}
+
+// StartMass queues a mass update or its undo.
+func (s Service) StartMass(ctx context.Context, c *app.Call, in api.MassUpdate) (api.Job, error) {
+	job, err := s.Jobs.StartMass(ctx, c.Caller, in)
+	if err == nil {
+		c.Cost(job.Mass.Matched)
+	}
+	return job, err
 }
 
 // Cancel stops a job.

@@ -91,29 +91,11 @@ func (b binFilter) holds(rec *crm.Record) (ok bool, err error) {
 	case e == nil, rec.Erased(), b.only == nil && e.System, b.only != nil && b.only.ID != e.ID, b.by != "" && rec.Stamp.Actor != b.by:
 		return false, nil
 	}
-	ok = b.where.Match(func(p *query.Path) crm.Value {
-		if p.Link == nil {
-			return p.Of(rec.Value(p.Field.ID))
-		}
-		far, lerr := b.rd.Record(p.Entity.ID, rec.Value(p.Link.ID).Link())
-		err = cmp.Or(err, lerr)
-		return p.Value(far)
-	})
-	if !ok || err != nil {
+	if ok, err = app.Matches(b.rd, b.where, rec); !ok {
 		return false, err
 	}
-	along, err := b.along(e, rec)
+	along, err := app.DeletedWithParent(b.rd, e, rec)
 	return !along, err
-}
-
-// along reports whether the record was deleted with its parent, which brings it back.
-func (b binFilter) along(e *crm.Entity, rec *crm.Record) (bool, error) {
-	f := e.Field(e.Parent)
-	if !e.Owned || f == nil {
-		return false, nil
-	}
-	parent, err := b.rd.Record(b.rd.Schema().Entity(f.Target).ID, rec.Value(f.ID).Link())
-	return parent != nil && parent.Deleted && parent.Stamp == rec.Stamp, err
 }
 
 func deletedOf(rd *app.Reader, rec *crm.Record) (api.Deleted, error) {

@@ -13,8 +13,8 @@ import (
 // Undo reverts an edit, except for the values that have changed since. If it fails after some
 // parts, calling it again continues with the rest.
 func Undo(ctx context.Context, c *app.Call, t api.UndoText) (api.Undone, error) {
-	if (t.Node == 0) != (t.Seq == 0) || t.Seq != 0 && t.Part != "" {
-		return api.Undone{}, app.Invalid("seq", "name an edit by node and seq, or a part, or neither for your last edit")
+	if (t.Node == 0) != (t.Seq == 0) {
+		return api.Undone{}, app.Invalid("seq", "name an edit by node and seq, or neither for your last edit")
 	}
 	var u *undoing
 	err := c.Read(ctx, func(rd *app.Reader) (err error) {
@@ -28,7 +28,7 @@ func Undo(ctx context.Context, c *app.Call, t api.UndoText) (api.Undone, error) 
 		return api.Undone{}, err
 	}
 	if !t.DryRun {
-		err = takeBack(ctx, c, u, t.Part != "")
+		err = takeBack(ctx, c, u)
 	}
 	return u.done, err
 }
@@ -37,17 +37,20 @@ func Undo(ctx context.Context, c *app.Call, t api.UndoText) (api.Undone, error) 
 const undoBytes = 48 << 10
 
 // takeBack commits the groups. An edit is taken back whole, unless it does not fit one
-// Mutation; of a mass update some records may be refused, and are left alone.
-func takeBack(ctx context.Context, c *app.Call, u *undoing, each bool) error {
+// Mutation.
+func takeBack(ctx context.Context, c *app.Call, u *undoing) error {
 	for len(u.groups) > 0 {
 		n, size := 0, 0
 		for n < len(u.groups) && (n == 0 || size+sizeOf(u.groups[n]) <= undoBytes && n < crm.MaxOps/4 && !merges(u.groups[n-1])) {
 			size += sizeOf(u.groups[n])
 			n++
 		}
-		if err := takeBackAll(ctx, c, u, u.groups[:n], each); err != nil {
+		receipt, err := c.Commit(ctx, crm.Request{Intent: "undo", Ops: slices.Concat(u.groups[:n]...)})
+		if err != nil {
 			return err
 		}
+		c.Await(ctx, &receipt)
+		u.done.Edits = append(u.done.Edits, app.Receipt(receipt))
 		u.groups = u.groups[n:]
 	}
 	return nil
@@ -57,23 +60,3 @@ func takeBack(ctx context.Context, c *app.Call, u *undoing, each bool) error {
 func merges(ops []crm.Op) bool { return (&crm.Mutation{Ops: ops}).Merges() }
 
 func sizeOf(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }
-
-func takeBackAll(ctx context.Context, c *app.Call, u *undoing, groups [][]crm.Op, each bool) error {
-	receipt, err := c.Commit(ctx, crm.Request{Intent: "undo", Ops: slices.Concat(groups...)})
-	switch {
-	case err == nil:
-		c.Await(ctx, &receipt)
-		u.done.Edits = append(u.done.Edits, app.Receipt(receipt))
-		return nil
-	case !each || !api.RecordError(crm.CodeOf(err)):
-		return err
-	case len(groups) == 1:
-		u.refuse(groups[0][0].Record.String(), err)
-		return nil
-	}
-	half := len(groups) / 2
-	if err := takeBackAll(ctx, c, u, groups[:half], each); err != nil {
-		return err
-	}
-	return takeBackAll(ctx, c, u, groups[half:], each)
-}

@@ -2,7 +2,6 @@ package records
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -20,11 +19,8 @@ type undoing struct {
 func planUndo(t api.UndoText, rd *app.Reader, actor string) (*undoing, error) {
 	u := &undoing{edit: crm.Stamp{Node: t.Node, Seq: t.Seq}}
 	var records []*crm.Record
-	var mark []crm.Op
 	var err error
 	switch {
-	case t.Part != "":
-		records, mark, err = u.part(rd, t.Part)
 	case t.Seq == 0:
 		if u.edit, err = lastEditOf(rd, actor); err == nil {
 			records, err = touchedBy(rd, &u.edit)
@@ -41,13 +37,8 @@ func planUndo(t api.UndoText, rd *app.Reader, actor string) (*undoing, error) {
 	if err := u.addAll(rd, records); err != nil {
 		return nil, err
 	}
-	if t.Part == "" {
-		if err := u.whole(); err != nil {
-			return nil, err
-		}
-	}
-	if len(mark) > 0 {
-		u.groups = append(u.groups, mark)
+	if err := u.whole(); err != nil {
+		return nil, err
 	}
 	u.done.Node, u.done.Seq, u.done.By, u.done.At = u.edit.Node, u.edit.Seq, u.edit.Actor, u.edit.HLC.Time()
 	u.done.Back, u.done.Left, u.done.Edits = append([]api.PutBack{}, u.done.Back...), append([]api.LeftAlone{}, u.done.Left...), []api.Written{}
@@ -75,44 +66,6 @@ func notMass(rd *app.Reader, records []*crm.Record) error {
 		return &crm.Error{Code: crm.CodeConflict, Item: id.String(), Message: msg}
 	}
 	return nil
-}
-
-// part returns the records of a part of a mass update, and what notes that it is undone;
-// nothing if it is already.
-func (u *undoing) part(rd *app.Reader, text string) ([]*crm.Record, []crm.Op, error) {
-	id, err := crm.ParseRecordID(text)
-	if err != nil {
-		return nil, nil, app.Invalid("part", "%s", err.Error())
-	}
-	e, part, err := app.LiveRecord(rd.Reader, "mass_update_part", id)
-	if err != nil {
-		return nil, nil, err
-	}
-	u.edit = part.Cell(crm.FieldCreatedAt).Stamp
-	undone := e.Field("undone")
-	if part.Value(undone.ID).Bool() {
-		return nil, nil, nil
-	}
-	var out []*crm.Record
-	names := strings.Fields(part.Value(e.Field("records").ID).Str())
-	of, err := app.EntityOf(rd.Schema(), names[0])
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, name := range names[1:] {
-		id, err := crm.ParseRecordID(name)
-		if err != nil {
-			return nil, nil, app.Invalid("part", "%s", err.Error())
-		}
-		rec, err := rd.Record(of.ID, id)
-		if err != nil {
-			return nil, nil, err
-		}
-		if rec != nil {
-			out = append(out, rec)
-		}
-	}
-	return out, []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: part.ID, Seen: rd.Token(part), Cells: []crm.Input{{Field: undone.ID, Value: crm.BoolValue(true)}}}}, nil
 }
 
 // addAll notes what takes the edit back in the records. The one that a merge has left gets
@@ -184,15 +137,4 @@ func (u *undoing) add(rd *app.Reader, rec, merge *crm.Record) error {
 	u.groups = append(u.groups, ops)
 	u.done.Back = append(u.done.Back, api.PutBack{Entity: e.Name, Record: rd.Disclose(rec.ID), Title: title, Ops: crm.FormatOps(rd.Schema(), ops)})
 	return nil
-}
-
-// refuse moves a record from what was put back to what was left alone.
-func (u *undoing) refuse(id string, err error) {
-	i := slices.IndexFunc(u.done.Back, func(b api.PutBack) bool { return b.Record == id })
-	if i < 0 {
-		return
-	}
-	b := u.done.Back[i]
-	u.done.Back = slices.Delete(u.done.Back, i, i+1)
-	u.done.Left = append(u.done.Left, api.LeftAlone{Entity: b.Entity, Record: b.Record, Title: b.Title, Message: app.ErrorOf(err).Message})
 }

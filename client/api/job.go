@@ -27,16 +27,17 @@ func (s JobState) Active() bool { return s == JobWaiting || s == JobRunning || s
 // Unfinished reports whether a job in that state will edit records without being asked again.
 func (s JobState) Unfinished() bool { return s.Active() || s == JobPending }
 
-// A Job is the import of one file.
+// A Job is the import of one file, or a mass update.
 type Job struct {
 	ID      int           `json:"id"`
 	State   JobState      `json:"state"`
 	Actor   string        `json:"actor"` // who has it done
 	Created time.Time     `json:"created"`
-	Changed time.Time     `json:"changed"` // when State did
-	Millis  int64         `json:"ms"`      // that it has run
-	File    JobFile       `json:"file"`
-	Spec    ImportSpec    `json:"spec"`
+	Changed time.Time     `json:"changed"`        // when State did
+	Millis  int64         `json:"ms"`             // that it has run
+	Mass    *MassJob      `json:"mass,omitempty"` // null for an import
+	File    JobFile       `json:"file,omitzero"`
+	Spec    ImportSpec    `json:"spec,omitzero"`
 	DryRun  bool          `json:"dry_run"`
 	Found   *FileProfile  `json:"found,omitempty"` // of the file; null until it was read
 	Counts  Counts        `json:"counts"`
@@ -45,7 +46,7 @@ type Job struct {
 	Failed  bool          `json:"failed_rows"`       // whether there is a file of rows that failed
 	Error   *JobError     `json:"error,omitempty"`   // why it was stopped
 	Undo    *ImportUndone `json:"undo,omitempty"`
-	Left    []JobLeft     `json:"left,omitempty"` // the first of the records that the undo has left
+	Left    []JobLeft     `json:"left,omitempty"` // the first 100 records or values that an undo or a mass update left unchanged
 }
 
 // Took returns how long the job has run.
@@ -84,13 +85,15 @@ func (e *JobError) Err() error {
 	if e == nil {
 		return nil
 	}
-	return &crm.Error{Code: e.Code, Op: "import", Item: e.Item, Message: e.Message}
+	return &crm.Error{Code: e.Code, Op: "job", Item: e.Item, Message: e.Message}
 }
 
-// A JobLeft is a record that an undo has left as it is.
+// A JobLeft is a record, or one of its fields, that a job left unchanged.
 type JobLeft struct {
-	Entity string `json:"entity"`
-	ID     string `json:"id"`
-	Title  string `json:"title,omitempty"`
-	Why    string `json:"why"`
+	ID     string   `json:"id"`
+	Entity string   `json:"entity"`
+	Title  string   `json:"title,omitempty"`
+	Field  string   `json:"field,omitempty"`
+	Code   crm.Code `json:"code,omitempty"`
+	Why    string   `json:"why"`
 }

@@ -6,12 +6,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An UndoText names the edit that is to be taken back: by its receipt, or as part of a
-// mass update; the caller's last one if it names none.
+// An UndoText names the edit that is to be taken back: by its receipt, or the caller's
+// last one if it names none.
 type UndoText struct {
 	Node   crm.NodeID `json:"node,omitempty"`
 	Seq    crm.Seq    `json:"seq,omitempty"`
-	Part   string     `json:"part,omitempty"`    // id of a mass_update_part
 	DryRun bool       `json:"dry_run,omitempty"` // only say what would be done
 }
 

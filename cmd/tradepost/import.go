@@ -267,6 +267,9 @@ func (c *cli) follow(ctx context.Context, cl *client.Client, job api.Job) (api.J
 	if job.Found != nil {
 		rows = job.Found.Rows
 	}
+	if job.Mass != nil {
+		rows = job.Mass.Matched
+	}
 	bar := c.bar(rows)
 	defer bar.Finish()
 	for job.State.Active() {

@@ -15,11 +15,11 @@ import (
 
 func (c *cli) jobCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "job", Short: "See, stop, continue and take back imports",
-		Long: `See, stop, continue and take back imports.
+		Use: "job", Short: "Manage imports and mass updates",
+		Long: `List, stop and resume imports and mass updates, and undo imports.
 
-An import is a job of the node to which the file was uploaded. The node keeps it for
-14 days after its end.`,
+A job belongs to the node at which it was started. The node keeps it for 14 days
+after its end.`,
 	}
 	list := &cobra.Command{Use: "list", Short: "List the node's jobs, newest first", Args: want()}
 	list.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -54,7 +54,7 @@ An import is a job of the node to which the file was uploaded. The node keeps it
 		c.turnCommand("show", "Show a job, and why rows failed", "", false),
 		c.turnCommand("cancel", "Stop a job; what it did stays", "", true),
 		c.turnCommand("resume", "Continue a job that was stopped", "", true),
-		c.turnCommand("undo", "Take back what a job did", `Take back what a job did: the records it created are deleted, and those it updated get
+		c.turnCommand("undo", "Take back what an import did", `Take back what an import did: the records it created are deleted, and those it updated get
 their old values again. A record that somebody has changed since, or to which
 something newer links, is left as it is, and named.`, true))
 	return cmd
@@ -113,7 +113,11 @@ func (t jobsText) write(w io.Writer) {
 	g := columns("job", "state", "entity", "file", "rows", "failed", "pending", "by", "changed")
 	g.right = []int{0, 4, 5, 6}
 	for _, j := range t.Jobs {
-		g.add(j.ID, j.State, j.Spec.Entity, j.File.Name, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.Changed.Format(time.DateTime))
+		entity, source := j.Spec.Entity, j.File.Name
+		if j.Mass != nil {
+			entity, source = j.Mass.Entity, "(mass "+string(j.Mass.Verb)+")"
+		}
+		g.add(j.ID, j.State, entity, source, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.Changed.Format(time.DateTime))
 	}
 	g.render(w)
 }
@@ -133,6 +137,11 @@ func (t jobText) write(w io.Writer) {
 	if t.Error != nil {
 		fmt.Fprintf(w, "\nstopped: %s [%s]\n", t.Error.Message, t.Error.Code)
 	}
+	if t.Mass != nil {
+		fmt.Fprintln(w)
+		t.writeMass(w)
+		return
+	}
 	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", t.Counts.Created, t.Counts.Updated, t.Counts.Unchanged, t.Counts.Failed, t.Counts.Skipped)
 	writePending(w, t.ID, t.Counts.Pending)
 	writeReasons(w, t.Reasons)
@@ -141,12 +150,35 @@ func (t jobText) write(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "\ntaken back: %d deleted, %d restored, %d left as they are\n", t.Undo.Deleted, t.Undo.Restored, t.Undo.Left)
-	if len(t.Left) > 0 {
-		g := columns("entity", "id", "title", "why it was left")
-		g.whole = true
-		for _, l := range t.Left {
-			g.add(l.Entity, l.ID, l.Title, l.Why)
-		}
-		g.render(w)
+	writeLeft(w, t.Left)
+}
+
+// writeMass writes the result of a mass update.
+func (t jobText) writeMass(w io.Writer) {
+	n, undo := t.Counts, t.Mass.Verb == api.MassUndo
+	if undo {
+		fmt.Fprintf(w, "%s put back, %s left alone, %d failed\n", count(n.Updated, "record"), count(t.Mass.Kept, "value"), n.Failed)
+	} else {
+		fmt.Fprintf(w, "%d changed, %d failed, %d skipped\n", n.Updated, n.Failed, n.Skipped)
 	}
+	if !undo && n.Updated > 0 {
+		fmt.Fprintf(w, "tradepost mass undo %s takes it back\n", t.Mass.MassUpdate)
+	}
+	writePending(w, t.ID, n.Pending)
+	writeLeft(w, t.Left)
+}
+
+func writeLeft(w io.Writer, left []api.JobLeft) {
+	if len(left) == 0 {
+		return
+	}
+	g := columns("entity", "id", "title", "why it was left")
+	g.whole = true
+	for _, l := range left {
+		if l.Field != "" {
+			l.Why = l.Field + ": " + l.Why
+		}
+		g.add(l.Entity, l.ID, l.Title, l.Why)
+	}
+	g.render(w)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,12 +21,15 @@ func (c *cli) massCommand() *cobra.Command {
 	return grouped(&cobra.Command{
 		Use: "mass", Short: "One change to many records, and its undo",
 		Long: `Change, delete or restore all records of a filter, also at a node that is cut off,
-and take it back later, there or elsewhere. Saved views can say which records.`,
+and take it back later, there or elsewhere. Saved views can say which records.
+
+The node runs the change as a job. Ctrl-C stops it, and ` + "`tradepost job resume`" + `
+continues it. The exit code is 1 if a record failed.`,
 	}, c.massVerb("patch"), c.massVerb("delete"), c.massVerb("restore"), c.massList(), c.massUndo())
 }
 
 // massVerbs are the commands that change many records, by what they do to each.
-var massVerbs = map[string]*cobra.Command{
+var massVerbs = map[api.MassVerb]*cobra.Command{
 	"patch": {
 		Use: "update ENTITY FIELD=VALUE...", Short: "Change fields of all records of a filter; FIELD= clears", Args: want("ENTITY", "FIELD=VALUE..."),
 		Long: `Change fields of all records of a filter; FIELD= clears one. FIELD+=VALUE adds to a
@@ -46,19 +50,15 @@ else changes meanwhile is not overwritten unseen: the edits meet like any others
 	},
 }
 
-// massText is what a mass update prints.
-type massText struct {
-	SchemaVersion int           `json:"schema_version"`
-	DryRun        bool          `json:"dry_run"`
-	Matched       int           `json:"matched"`
-	Examples      []string      `json:"examples"`     // titles of the first records
-	ID            string        `json:"id,omitempty"` // for mass undo
-	Changed       int           `json:"changed"`
-	Refused       []api.Refused `json:"refused"`
+// massPreviewText is what a dry run prints.
+type massPreviewText struct {
+	SchemaVersion int  `json:"schema_version"`
+	DryRun        bool `json:"dry_run"`
+	api.MassPreview
 }
 
-func (c *cli) massVerb(verb string) *cobra.Command {
-	var m client.MassUpdate
+func (c *cli) massVerb(verb api.MassVerb) *cobra.Command {
+	var m api.MassUpdate
 	var view string
 	var dry bool
 	cmd := *massVerbs[verb]
@@ -74,45 +74,58 @@ func (c *cli) massVerb(verb string) *cobra.Command {
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
 		m.Entity, m.Verb = args[0], verb
-		if err := c.readMass(ctx, api, &m, view, args[1:]); err != nil {
+		if err := c.readMass(ctx, cl, &m, view, args[1:]); err != nil {
 			return err
 		}
-		t, err := c.preview(ctx, api, m)
+		preview, err := cl.PreviewMassUpdate(ctx, m)
 		if err != nil {
 			return err
 		}
-		if t.DryRun = dry; dry || t.Matched == 0 {
+		t := massPreviewText{schemaVersion, dry, preview}
+		if dry || t.Matched == 0 {
 			return c.print(t, t.write)
 		}
-		if err := c.confirm(fmt.Sprintf("%s %s of %s, such as %s", strings.Fields(cmd.Use)[0], count(t.Matched, "record"), m.Entity, strings.Join(t.Examples, ", "))); err != nil {
+		if err := c.confirm(fmt.Sprintf("%s %s of %s, such as %s", strings.Fields(cmd.Use)[0], count(t.Matched, "record"), m.Entity, t.titles())); err != nil {
 			return err
 		}
-		done, err := api.MassUpdate(ctx, m, c.tellMass(t.Matched))
-		t.ID, t.Changed, t.Refused = done.ID, done.Changed, done.Refused
-		if err != nil && done.ID != "" {
-			c.note("%d of %d records were changed; the same command does the rest, and tradepost mass undo %s takes them back", t.Changed, t.Matched, t.ID)
-		}
-		if err != nil {
-			return err
-		}
-		return c.print(t, t.write)
+		return c.runMass(ctx, cl, m)
 	}
 	return &cmd
 }
 
-// readMass reads what is to be done, and to which records.
-func (c *cli) readMass(ctx context.Context, api *client.Client, m *client.MassUpdate, view string, args []string) error {
-	m.Name = strings.Join(args, " ")
-	if m.Verb != "patch" {
-		m.Name = m.Verb
+// runMass starts a mass update and waits for its job. It fails if the job stops or a record fails.
+func (c *cli) runMass(ctx context.Context, cl *client.Client, m api.MassUpdate) error {
+	job, err := cl.StartMassUpdate(ctx, m)
+	if err != nil {
+		return err
 	}
+	if job, err = c.follow(ctx, cl, job); err != nil {
+		return err
+	}
+	t := jobText{schemaVersion, job}
+	if err := c.print(t, t.writeMass); err != nil {
+		return err
+	}
+	switch n := job.Counts; {
+	case job.State == api.JobStopped:
+		c.note("%d of %d records are done; `tradepost job resume %d` continues", n.Rows(), job.Mass.Matched, job.ID)
+		return cmp.Or(job.Error.Err(), error(&crm.Error{Code: crm.CodeTimeout, Op: "mass update", Message: interrupted}))
+	case n.Failed > 0:
+		return &crm.Error{Code: codeRows, Op: "mass update", Message: fmt.Sprintf("%d of %d records failed; `tradepost job failed %d` lists them", n.Failed, n.Rows(), job.ID)}
+	}
+	return nil
+}
+
+// readMass reads what is to be done, and to which records.
+func (c *cli) readMass(ctx context.Context, cl *client.Client, m *api.MassUpdate, view string, args []string) error {
+	m.Name = fmt.Sprintf("%.120s", strings.Join(args, " ")) // at most 500 bytes
 	if view != "" {
-		found, err := findView(ctx, api, m.Entity, view)
+		found, err := findView(ctx, cl, m.Entity, view)
 		if err != nil {
 			return err
 		}
@@ -126,7 +139,7 @@ func (c *cli) readMass(ctx context.Context, api *client.Client, m *client.MassUp
 	if m.Verb != "patch" {
 		return nil
 	}
-	schema, e, err := entityOf(ctx, api, m.Entity)
+	schema, e, err := entityOf(ctx, cl, m.Entity)
 	if err != nil {
 		return err
 	}
@@ -153,12 +166,12 @@ func (c *cli) readMass(ctx context.Context, api *client.Client, m *client.MassUp
 		}
 		(*into)[f.Name] = strings.Split(text, ",")
 	}
-	m.Set, err = massFields(ctx, api, schema, e, plain)
+	m.Set, err = massFields(ctx, cl, schema, e, plain)
 	return err
 }
 
 // massFields reads the fields that all records get.
-func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (api.Fields, error) {
+func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (map[string]json.RawMessage, error) {
 	given, err := importer.ParseAssignments(schema, e, args)
 	if err != nil {
 		return nil, err
@@ -170,87 +183,38 @@ func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *c
 	values, err := given.Values(func(f *crm.Field) (crm.Value, error) {
 		return crm.Value{}, usage(f.Name, "each record has an address of its own; change them one by one")
 	})
-	out := api.Fields{}
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]json.RawMessage{}
 	for f, v := range values {
-		out[f.Name] = v
-	}
-	return out, err
-}
-
-// maxExamples is how many records a preview names.
-const maxExamples = 5
-
-// preview says how many records a mass update finds, and which the first ones are.
-func (c *cli) preview(ctx context.Context, cl *client.Client, m client.MassUpdate) (massText, error) {
-	t := massText{SchemaVersion: schemaVersion, Examples: []string{}, Refused: []api.Refused{}}
-	if m.Verb == "restore" {
-		for d, err := range cl.Deleted(ctx, client.BinQuery{Entity: m.Entity, Filter: m.Filter, Limit: query.MaxLimit}) {
-			if err != nil {
-				return t, err
-			}
-			if d.MergedInto == "" {
-				t.count(d.Title)
-			}
-		}
-		return t, nil
-	}
-	_, e, err := entityOf(ctx, cl, m.Entity)
-	if err != nil {
-		return t, err
-	}
-	page, _, err := cl.Page(ctx, m.Entity, client.Query{Filter: m.Filter, Sort: "id", Limit: maxExamples, Asked: client.Asked{Fields: e.Title}})
-	if err != nil {
-		return t, err
-	}
-	for _, it := range page.Items {
-		t.count(it.Title(e))
-	}
-	all, _, err := cl.Report(ctx, api.Summary{Entity: m.Entity, Measure: "count", Filter: m.Filter})
-	if err != nil {
-		return t, err
-	}
-	return t, json.Unmarshal(all.Totals[0], &t.Matched)
-}
-
-func (t *massText) count(title string) {
-	if t.Matched++; len(t.Examples) < maxExamples {
-		t.Examples = append(t.Examples, title)
-	}
-}
-
-// massStep is after how many records a mass update says how far it is.
-const massStep = 5000
-
-func (c *cli) tellMass(matched int) func(client.MassResult) {
-	told := 0
-	return func(r client.MassResult) {
-		if done := r.Changed + len(r.Refused); done/massStep > told {
-			told = done / massStep
-			c.note("%d of %d", done, matched)
+		if out[f.Name], err = json.Marshal(v); err != nil {
+			return nil, err
 		}
 	}
+	return out, nil
 }
 
-func (t massText) write(w io.Writer) {
-	switch {
-	case t.Matched == 0:
+func (t massPreviewText) titles() string {
+	var titles []string
+	for _, hit := range t.Examples {
+		titles = append(titles, hit.Title)
+	}
+	return strings.Join(titles, ", ")
+}
+
+func (t massPreviewText) write(w io.Writer) {
+	if t.Matched == 0 {
 		fmt.Fprintln(w, "no record matches")
-	case t.DryRun:
-		fmt.Fprintf(w, "%s found, such as %s\n", count(t.Matched, "record"), cell(strings.Join(t.Examples, ", ")))
-	default:
-		fmt.Fprintf(w, "%d changed, %d refused\n", t.Changed, len(t.Refused))
-		if t.Changed > 0 {
-			fmt.Fprintf(w, "tradepost mass undo %s takes it back\n", t.ID)
-		}
+	} else {
+		fmt.Fprintf(w, "%s found, such as %s\n", count(t.Matched, "record"), cell(t.titles()))
 	}
-	if len(t.Refused) > 0 {
-		g := columns("refused", "id", "why")
-		g.whole = true
-		for _, r := range t.Refused {
-			g.add(r.Title, r.ID, r.Message)
-		}
-		g.render(w)
-	}
+	writeLeft(w, t.Left)
+}
+
+func (t massPreviewText) writeUndo(w io.Writer) {
+	fmt.Fprintf(w, "%s would be put back, %s left alone\n", count(t.Matched, "record"), count(t.Kept, "value"))
+	writeLeft(w, t.Left)
 }
 
 func (c *cli) massList() *cobra.Command {
@@ -273,15 +237,20 @@ since stays as it is, and is listed.`,
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, err := c.client()
+		cl, err := c.client()
 		if err != nil {
 			return err
 		}
-		done, err := api.UndoMassUpdate(cmd.Context(), args[0], dry)
+		m := api.MassUpdate{Verb: api.MassUndo, ID: args[0]}
+		if !dry {
+			return c.runMass(cmd.Context(), cl, m)
+		}
+		preview, err := cl.PreviewMassUpdate(cmd.Context(), m)
 		if err != nil {
 			return err
 		}
-		return c.printUndone(done, dry)
+		t := massPreviewText{schemaVersion, dry, preview}
+		return c.print(t, t.writeUndo)
 	}
 	return cmd
 }

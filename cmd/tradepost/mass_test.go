@@ -34,23 +34,28 @@ func TestMassUpdate_FromAViewToItsUndo(t *testing.T) {
 	if r := tradepost(t, d, "", change...); r.code != exitUsage || !strings.Contains(r.stderr, "--yes") {
 		t.Errorf("without being asked: exit %d, %s", r.code, r.stderr)
 	}
-	var done massText
+	var done jobText
 	must(t, json.Unmarshal([]byte(ok(t, d, append(change, "--yes", "-o", "json")...)), &done))
-	if done.Changed != 3 || done.ID == "" {
+	if done.Counts.Updated != 3 || done.Mass == nil {
 		t.Fatalf("%+v", done)
 	}
 	contains(t, ok(t, d, "tag", "list", "account"), "deep        3", "dug         3")
+	contains(t, ok(t, d, "job", "show", "1"), "(mass patch)", "3 changed, 0 failed")
 	contains(t, ok(t, d, "mass", "list"), "tags+=dug,deep tags-=old description=hole", "done")
-	contains(t, ok(t, d, "mass", "undo", done.ID, "--dry-run"), "3 records would be put back")
-	contains(t, ok(t, d, "mass", "undo", done.ID), "3 records put back, 0 things left alone")
+	contains(t, ok(t, d, "mass", "undo", done.Mass.MassUpdate, "--dry-run"), "3 records would be put back")
+	contains(t, ok(t, d, "mass", "undo", done.Mass.MassUpdate), "3 records put back, 0 values left alone")
 	contains(t, ok(t, d, "tag", "list", "account"), "old        3")
 	for _, arg := range []string{"name+=x", "tags+=", "tags-= ,"} {
 		if r := tradepost(t, d, "", "mass", "update", "account", arg, "--yes"); r.code != exitUsage {
 			t.Errorf("%s: exit %d, %s", arg, r.code, r.stderr)
 		}
 	}
-	if out := ok(t, d, "mass", "update", "account", "name=", "--yes"); strings.Contains(out, "takes it back") || !strings.Contains(out, "0 changed, 3 refused") {
-		t.Errorf("of what was refused altogether\n%s", out)
+	r := tradepost(t, d, "", "mass", "update", "account", "name=", "--yes")
+	if r.code != 1 || strings.Contains(r.stdout, "takes it back") || !strings.Contains(r.stdout, "0 changed, 3 failed") {
+		t.Errorf("when every record fails: exit %d\n%s%s", r.code, r.stdout, r.stderr)
+	}
+	if failed := ok(t, d, "job", "failed", "3"); strings.Count(failed, ",required,") != 3 {
+		t.Errorf("the failed records are\n%s", failed)
 	}
 }
 
@@ -70,5 +75,5 @@ func TestRecycleBinHistoryAndUndo(t *testing.T) {
 	ok(t, d, "favourite", "add", "account", id)
 	contains(t, ok(t, d, "favourite", "list"), "Acme Lda")
 	ok(t, d, "record", "delete", "account", id, "--yes")
-	contains(t, ok(t, d, "mass", "restore", "account", "--yes"), "1 changed, 0 refused")
+	contains(t, ok(t, d, "mass", "restore", "account", "--yes"), "1 changed, 0 failed")
 }

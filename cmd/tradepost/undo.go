@@ -57,7 +57,8 @@ listed. An undo is an edit: a second one makes the first edit again.`,
 		if err != nil {
 			return err
 		}
-		if err := c.printUndone(done, dry); err != nil || len(done.Edits) == 0 {
+		text := undoneText{schemaVersion, dry, done}
+		if err := c.print(text, text.write); err != nil || len(done.Edits) == 0 {
 			return err
 		}
 		return undecided(w, done.Edits[len(done.Edits)-1].Outcome)
@@ -70,11 +71,6 @@ type undoneText struct {
 	SchemaVersion int  `json:"schema_version"`
 	DryRun        bool `json:"dry_run"`
 	api.Undone
-}
-
-func (c *cli) printUndone(done api.Undone, dry bool) error {
-	t := undoneText{schemaVersion, dry, done}
-	return c.print(t, t.write)
 }
 
 // maxBackShown bounds the records that an undo names to people.

@@ -1,13 +1,16 @@
 package clustertest
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -31,6 +34,7 @@ var contractCases = []struct {
 	{"the loser of a race gets an error", subject.raceLoserGetsAnError},
 	{"document numbers do not collide", subject.numbersDoNotCollide},
 	{"signed_out never moves backwards", subject.signedOutIsMonotonic},
+	{"a mass update counts what is stored", subject.massUpdateCounts},
 }
 
 // TestContract runs the same cases against every kind of node.
@@ -264,4 +268,27 @@ func (s subject) signedOutIsMonotonic() {
 	s.do("settle")
 	s.do(fmt.Sprintf("merge hq user/twin-%s user/%[1]s", s.name))
 	want(25)
+}
+
+// A record that cannot take the change fails alone, and the undo reverts the others.
+func (s subject) massUpdateCounts() {
+	for i, status := range []string{"draft", "cancelled", "draft"} {
+		s.write(fmt.Sprintf("create order/mass-@NODE-%d account=shared order_date=2026-03-02 description=mass-@NODE status=%s", i, status))
+	}
+	conn, err := s.client(s.ctx, s.name)
+	s.must(err)
+	run := func(m api.MassUpdate, want api.Counts, description string) api.Job {
+		job, err := conn.StartMassUpdate(s.ctx, m)
+		for err == nil && job.State.Active() {
+			job, err = conn.Job(s.ctx, job.ID, time.Second)
+		}
+		s.must(err)
+		if got := s.local(s.name, "order/mass-@NODE-2", "description"); job.State != api.JobDone || job.Counts != want || got != description {
+			s.errorf("%s: the job is %s with %+v, left %+v, error %+v, and stored %q", m.Verb, job.State, job.Counts, job.Left, job.Error, got)
+		}
+		return job
+	}
+	job := run(api.MassUpdate{Verb: api.MassPatch, Entity: "order", Filter: `description == "mass-` + s.name + `"`,
+		Set: map[string]json.RawMessage{"description": json.RawMessage(`"new"`), "status": json.RawMessage(`"draft"`)}}, api.Counts{Updated: 2, Failed: 1}, "new")
+	run(api.MassUpdate{Verb: api.MassUndo, ID: job.Mass.MassUpdate}, api.Counts{Updated: 2}, "mass-"+s.name)
 }

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,22 +39,35 @@ func mass(w *world, ctx context.Context, args []string) error {
 	if i < 0 {
 		return fmt.Errorf("%s has no view %q", args[0], args[2])
 	}
-	m := client.MassUpdate{Entity: args[1], Filter: views[i].Filter, Verb: "patch", Set: api.Fields{}, Name: strings.Join(args[3:], " ")}
+	m := api.MassUpdate{Entity: args[1], Filter: views[i].Filter, Verb: api.MassPatch, Set: map[string]json.RawMessage{}, Name: strings.Join(args[3:], " ")}
 	for _, word := range args[3:] {
 		name, text, _ := strings.Cut(word, "=")
 		if set, ok := strings.CutSuffix(name, "+"); ok {
 			m.Add = map[string][]string{set: commas(text)}
 			continue
 		}
-		m.Set[name] = text
+		if m.Set[name], err = json.Marshal(text); err != nil {
+			return err
+		}
 	}
-	done, err := conn.MassUpdate(ctx, m, nil)
-	w.mass = done.ID
-	w.printf("%d changed", done.Changed)
-	for _, r := range done.Refused {
-		w.printf("refused %s: %s", r.Title, r.Message)
+	return w.runMass(ctx, conn, m, "changed")
+}
+
+// runMass runs a mass update until its job ends or awaits the masters, and prints the result.
+func (w *world) runMass(ctx context.Context, conn *client.Client, m api.MassUpdate, verb string) error {
+	job, err := conn.StartMassUpdate(ctx, m)
+	for err == nil && job.State.Active() {
+		job, err = conn.Job(ctx, job.ID, time.Second)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	w.mass = job.Mass.MassUpdate
+	w.printf("%d %s", job.Counts.Updated, verb)
+	for _, l := range job.Left {
+		w.printf("left alone %s %s, %s", l.Title, l.Field, l.Why)
+	}
+	return job.Error.Err()
 }
 
 // undoMass takes the script's last mass update back: NODE.
@@ -62,10 +76,7 @@ func undoMass(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	done, err := client.UndoMassUpdate(ctx, w.mass, false)
-	w.printf("%d put back", len(done.Back))
-	w.printLeft(done)
-	return err
+	return w.runMass(ctx, client, api.MassUpdate{Verb: api.MassUndo, ID: w.mass}, "put back")
 }
 
 // undo takes back the last edit of the node's API user: NODE.

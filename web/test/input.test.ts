@@ -137,7 +137,7 @@ test("a change of many that breaks off can be undone", async ({ page, make }) =>
   await page.goto("/app/lead?q=Halfway");
   await page.getByRole("checkbox", { name: "Halfway" }).check();
   await button(page, "Delete…").click();
-  await page.route(/\/v1\/mass_update\//, (route) => route.abort(), { times: 1 });
+  await page.route(/\/v1\/jobs\//, (route) => route.abort(), { times: 1 });
   await button(page, "Delete 1 record").click();
   await page.getByRole("dialog").getByText("(unreachable)").waitFor();
   await button(page, "Undo").click();

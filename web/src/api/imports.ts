@@ -64,6 +64,7 @@ export interface Job {
   actor: string;
   created: string;
   changed: string;
+  mass?: unknown; // set if the job is a mass update, which has no file and no spec
   file: { name: string; bytes: number };
   spec: Spec;
   dry_run: boolean;
@@ -75,7 +76,7 @@ export interface Job {
   left?: { entity: string; id: string; title?: string; why: string }[];
 }
 
-export const isActive = (job: Job) => ["waiting", "running", "undoing"].includes(job.state);
+export const isActive = (job: Pick<Job, "state">) => ["waiting", "running", "undoing"].includes(job.state);
 
 // pollInterval is how often, in milliseconds, to fetch jobs again. A pending job may wait for days.
 const pollInterval = (jobs: Job[], active: number) =>
@@ -86,7 +87,7 @@ export const rowsOf = (n: Counts) => n.created + n.updated + n.unchanged + n.fai
 export const useJobs = () =>
   useQuery({
     queryKey: ["jobs"],
-    queryFn: async ({ signal }) => (await get<{ items: Job[] }>("jobs", {}, signal)).items,
+    queryFn: async ({ signal }) => (await get<{ items: Job[] }>("jobs", {}, signal)).items.filter((job) => !job.mass),
     refetchInterval: (query) => pollInterval(query.state.data ?? [], 1_000),
     staleTime: 0,
   });

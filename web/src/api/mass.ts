@@ -1,8 +1,7 @@
-import { ask, get, Problem, page } from "./client";
-import { change, create, type Fields, mutate, type Op, tokenOf } from "./records";
+import { ask, get, Problem } from "./client";
+import { isActive, type Job } from "./imports";
+import { type Fields, tokenOf } from "./records";
 import type { Item } from "./types";
-
-const atOnce = 100; // records of one edit: they stand or fall together
 
 // A Mass says which records are changed: those that were chosen, or all of a filter.
 export interface Mass {
@@ -11,91 +10,50 @@ export interface Mass {
   filter: string;
 }
 
-export interface Refused {
-  id: string;
-  message: string;
-}
-
 export interface MassResult {
-  id: string; // by which it can be undone; "" if nothing was there to change
+  id: string; // by which it can be undone; "" if nothing matched
   changed: number;
-  refused: Refused[];
+  failed: number;
+  kept: number; // of an undo: values that stay, because they were changed since
+  why: string; // the reason for the first record or value that was left
 }
 
-// Records come by id, so that a change which takes some out of the filter leaves no others out.
-async function* pages({ entity, chosen, filter }: Mass): AsyncGenerator<Item[]> {
-  if (chosen) {
-    for (let i = 0; i < chosen.length; i += atOnce) yield chosen.slice(i, i + atOnce);
-    return;
+type MassJob = Pick<Job, "id" | "state" | "counts" | "error" | "left"> & {
+  mass: { mass_update?: string; kept: number };
+};
+
+const resultOf = (job: MassJob): MassResult => ({
+  id: job.mass.mass_update ?? "",
+  changed: job.counts.updated,
+  failed: job.counts.failed,
+  kept: job.mass.kept,
+  why: job.left?.[0]?.why ?? "",
+});
+
+// run starts the job of a mass update and follows it until it ends or awaits the masters. If the node
+// becomes unreachable, run throws and the job continues there.
+async function run(body: object, onProgress?: (result: MassResult) => void): Promise<MassResult> {
+  let job = await ask<MassJob>("POST", "mass-updates", { body });
+  for (;;) {
+    onProgress?.(resultOf(job));
+    if (!isActive(job)) break;
+    job = await get<MassJob>(`jobs/${job.id}`, { timeout: "500ms" });
   }
-  let cursor: string | undefined;
-  do {
-    const found = await page(entity, { filter, sort: "id", fields: "id", limit: atOnce, cursor });
-    if (found.items.length > 0) yield found.items;
-    cursor = found.next;
-  } while (cursor);
+  if (job.state === "stopped") {
+    throw new Problem(0, job.error?.code ?? "timeout", job.error?.message ?? "The job was canceled.");
+  }
+  return resultOf(job);
 }
 
-const ofRecords = (error: unknown): error is Problem =>
-  error instanceof Problem && error.status >= 400 && error.status < 500 && ![401, 403, 429].includes(error.status);
-
-// changeMany makes one change to many records, in edits of some each; no fields delete them. What is
-// refused stays as it was and is named. Tell hears how far it came.
-export async function changeMany(
-  mass: Mass,
+// changeMany sets fields of many records, or deletes them if there are no fields.
+export const changeMany = (
+  { entity, chosen, filter }: Mass,
   name: string,
   fields: Fields | undefined,
-  tell: (result: MassResult) => void,
-): Promise<MassResult> {
-  const result: MassResult = { id: "", changed: 0, refused: [] };
-  const verb = fields ? "patch" : "delete";
-  const edit = async (items: Item[]): Promise<void> => {
-    const ops: Op[] = items.map((it) => ({ op: verb, entity: mass.entity, record: it.id, seen: tokenOf(it), fields }));
-    const records = [mass.entity, ...items.map((it) => it.id)].join(" ");
-    const part: Op = { op: "create", entity: "mass_update_part", fields: { mass_update: result.id, records } };
-    try {
-      await mutate(`mass.${verb}`, [...ops, part]);
-      result.changed += items.length;
-    } catch (error) {
-      if (!ofRecords(error)) throw error;
-      const half = Math.floor(items.length / 2);
-      if (half === 0) {
-        result.refused.push({ id: (items[0] as Item).id, message: error.message });
-      } else {
-        await edit(items.slice(0, half));
-        await edit(items.slice(half));
-      }
-    }
-    tell({ ...result });
-  };
-  for await (const items of pages(mass)) {
-    result.id ||= (
-      await create("mass_update", { name, entity: mass.entity, filter: mass.chosen ? null : mass.filter || null })
-    ).record?.id as string;
-    await edit(items);
-  }
-  if (result.id) {
-    await change("mass_update", result.id, "", {
-      status: "done",
-      changed: result.changed,
-      refused: result.refused.length,
-    });
-  }
-  return result;
-}
+  onProgress: (result: MassResult) => void,
+) => {
+  const which = chosen ? { records: chosen.map((it) => ({ id: it.id, seen: tokenOf(it) })) } : { filter };
+  return run({ verb: fields ? "patch" : "delete", name, entity, set: fields, ...which }, onProgress);
+};
 
-// undoMany takes a mass update back, the last part first. It returns how many values stay because
-// somebody has changed them since.
-export async function undoMany(id: string): Promise<number> {
-  let left = 0;
-  const filter = `mass_update == "${id}" && undone != true`;
-  for (;;) {
-    const parts = await get<{ items: Item[] }>("mass_update_part", { filter, sort: "-id", fields: "id", limit: 100 });
-    if (parts.items.length === 0) break;
-    for (const part of parts.items) {
-      left += (await ask<{ left: unknown[] | null }>("POST", "undo", { body: { part: part.id } })).left?.length ?? 0;
-    }
-  }
-  await change("mass_update", id, "", { status: "undone" });
-  return left;
-}
+export const undoMany = (id: string) => run({ verb: "undo", id });

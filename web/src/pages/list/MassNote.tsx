@@ -8,36 +8,33 @@ import { type MassResult, undoMany } from "../../api/mass";
 // tellOfMass says what became of a change of many records, and lets it be undone, also if it broke off.
 export const tellOfMass = (entity: string, result: MassResult, broken = false) =>
   notifications.show({
-    autoClose: broken || result.refused.length > 0 ? false : 20_000,
-    color: broken || result.refused.length > 0 ? "orange" : "green",
+    autoClose: broken || result.failed > 0 ? false : 20_000,
+    color: broken || result.failed > 0 ? "orange" : "green",
     closeButtonProps: { "aria-label": i18n.t("Close") },
     title: i18n.t("{n, plural, one {# record changed} other {# records changed}}", { n: result.changed }),
     message: <MassNote entity={entity} result={result} />,
   });
+
+const leftAsBefore = (n: number, why: string) =>
+  i18n.t("{n, plural, one {# record was} other {# records were}} left as before: {why}", { n, why });
 
 function MassNote({ entity, result }: { entity: string; result: MassResult }) {
   const undo = useMutation({
     mutationFn: () => undoMany(result.id),
     onSettled: () => queries.invalidateQueries({ queryKey: ["list", entity] }),
   });
-  const [first] = result.refused;
   if (undo.isSuccess) {
-    return undo.data === 0
+    const { failed, kept, why } = undo.data;
+    if (failed > 0) return leftAsBefore(failed, why);
+    return kept === 0
       ? i18n.t("All is as it was before.")
       : i18n.t("It is undone. {n, plural, one {# value stays} other {# values stay}}, changed by somebody since.", {
-          n: undo.data,
+          n: kept,
         });
   }
   return (
     <>
-      {first && (
-        <Text size="sm">
-          {i18n.t("{n, plural, one {# record was} other {# records were}} left as before: {why}", {
-            n: result.refused.length,
-            why: first.message,
-          })}
-        </Text>
-      )}
+      {result.failed > 0 && <Text size="sm">{leftAsBefore(result.failed, result.why)}</Text>}
       {undo.error && <Alert color="red">{undo.error.message}</Alert>}
       {result.id && (
         <Button size="compact-sm" variant="light" mt={4} loading={undo.isPending} onClick={() => undo.mutate()}>

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
+import { Problem } from "../../api/client";
 import { queries } from "../../api/hooks";
 import { changeMany, type Mass, type MassResult } from "../../api/mass";
 import type { Fields } from "../../api/records";
@@ -18,7 +19,8 @@ export function useMass(mass: Mass, onDone: () => void) {
           setFar(result);
         });
       } catch (error) {
-        if (reached?.changed) tellOfMass(mass.entity, reached, true);
+        if (reached?.changed || (reached?.id && error instanceof Problem && error.code === "unreachable"))
+          tellOfMass(mass.entity, reached, true);
         throw error;
       }
     },
@@ -28,6 +30,6 @@ export function useMass(mass: Mass, onDone: () => void) {
     },
     onSettled: () => queries.invalidateQueries({ queryKey: ["list", mass.entity] }),
   });
-  const done = far ? far.changed + far.refused.length : 0;
+  const done = far ? far.changed + far.failed : 0;
   return { ...run, done, progress: i18n.t("{done} done", { done }) };
 }

@@ -94,9 +94,9 @@ export function Move({ territories, sites, users, customers }: Props) {
           </Alert>
         )}
         {move.data && (
-          <Alert color={move.data.refused.length > 0 ? "orange" : "green"} role="status">
+          <Alert color={move.data.failed > 0 ? "orange" : "green"} role="status">
             {i18n.t("{n, plural, one {# record changed} other {# records changed}}", { n: move.data.changed })}{" "}
-            {move.data.refused[0]?.message}
+            {move.data.why}
           </Alert>
         )}
         <Group>

@@ -50,17 +50,18 @@ export function Leave({ user }: { user: User }) {
     mutationFn: async (active: boolean) => {
       // First he is out, and what was his follows: if that stops half-way, it is here to be gone on with.
       if (active !== user.active) await change("user", user.id, "", { active });
-      if (active || !heir) return [];
-      const refused: string[] = [];
+      const left = { n: 0, why: "" };
+      if (active || !heir) return left;
       let done = 0;
       for (const { entity } of own.data ?? []) {
         const name = i18n.t("From {from} to {to}", { from: user.name, to: heir.name });
         const mass = { entity: entity.name, filter: `owner == "${user.id}"` };
         const result = await changeMany(mass, name, { owner: heir.id }, (r) => setFar(done + r.changed));
         done += result.changed;
-        refused.push(...result.refused.map((r) => r.message));
+        left.n += result.failed;
+        left.why ||= result.why;
       }
-      return refused;
+      return left;
     },
     onSettled: () => {
       queries.invalidateQueries({ queryKey: ["list", "user"] });
@@ -105,11 +106,11 @@ export function Leave({ user }: { user: User }) {
           {run.error.message}
         </Alert>
       )}
-      {run.data && run.data.length > 0 && (
+      {run.data && run.data.n > 0 && (
         <Alert color="orange">
           {i18n.t("{n, plural, one {# record was} other {# records were}} left as before: {why}", {
-            n: run.data.length,
-            why: run.data[0],
+            n: run.data.n,
+            why: run.data.why,
           })}
         </Alert>
       )}
