@@ -122,8 +122,8 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 			return err
 		}
 		mut := req.Mutation(m.node, lineage)
-		mut.Seq, mut.Schema = crm.Seq(crm.Pending), tx.Schema().Version
 		now := crm.NewHLC(m.millis())
+		mut.Seq, mut.Schema, mut.HLC = crm.Seq(crm.Pending), tx.Schema().Version, now
 		if mut.Ops, err = derive.Priced(tx, mut.Ops, now); err != nil {
 			return err
 		}
