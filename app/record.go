@@ -74,7 +74,8 @@ func UnknownField(e *crm.Entity, name string) error {
 }
 
 // Edited yields the records of e that ops write, as each op would leave them. If fields are named,
-// it skips ops that write none of them.
+// it skips ops that write none of them. It yields crm.CodeRequired if an op leaves one of these
+// fields empty that must have a value, so that a validator does not report that as something else.
 func Edited(rd *store.Reader, e *crm.Entity, ops []crm.Op, fields ...string) iter.Seq2[*crm.Record, error] {
 	relevant := func(c crm.Input) bool {
 		f := e.FieldByID(c.Field)
@@ -89,6 +90,12 @@ func Edited(rd *store.Reader, e *crm.Entity, ops []crm.Op, fields ...string) ite
 			r := op.Draft()
 			if old != nil {
 				r = old.With(&crm.Mutation{Ops: []crm.Op{op}})
+			}
+			for _, f := range e.Fields {
+				written := op.Kind == crm.OpCreate && f.Default == "" || op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+				if err == nil && f.Required && !f.Retired && written && relevant(crm.Input{Field: f.ID}) && r.Value(f.ID).IsNull() {
+					err = &crm.Error{Code: crm.CodeRequired, Item: f.Name, Message: "the field must not be empty"}
+				}
 			}
 			if !yield(r, err) {
 				return

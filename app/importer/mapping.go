@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -85,12 +86,22 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 		return nil, err
 	}
 	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.cards && m.preset == nil {
-		return nil, misuse(strings.Join(m.unmapped, ", "), `no field of %s is known by this header; say --map "%s=field", --map "%s=" to leave the column out, or --ignore-unmapped`, e.Name, m.unmapped[0], m.unmapped[0])
+		return nil, m.unmappedError()
 	}
 	if m.key == nil && spec.Mode == api.ImportUpdate {
 		return nil, misuse("--key", "an update must tell which record a row means; map a column to external_id or name a key")
 	}
 	return m, m.settleBranches()
+}
+
+// unmappedError refuses the columns that have no field, with the code that the API has for the first.
+func (m *mapping) unmappedError() error {
+	first := m.unmapped[0]
+	if _, err := m.field(first); crm.CodeOf(err) == crm.CodeReadOnly {
+		return &crm.Error{Code: crm.CodeReadOnly, Item: first, Message: fmt.Sprintf(`the field is set by the system; pass --map "%s=" to leave the column out, or --ignore-unmapped`, first)}
+	}
+	return &crm.Error{Code: crm.CodeUnknownField, Item: strings.Join(m.unmapped, ", "),
+		Message: fmt.Sprintf(`no field of %s is known by this header; say --map "%s=field", --map "%[2]s=" to leave the column out, or --ignore-unmapped`, m.entity.Name, first)}
 }
 
 // column finds a column by its header, in any case.

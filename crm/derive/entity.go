@@ -178,3 +178,14 @@ func refuse(d *crm.Draft, e entity, r *crm.Record, err error) error {
 func tooMany(e entity, n int, parts string) *crm.Error {
 	return &crm.Error{Code: crm.CodeTooLarge, Item: e.Name, Message: fmt.Sprintf("it would have %d %s; at most %d fit: begin another", n, parts, MaxLines)}
 }
+
+// missing returns the error for the first of the required fields that is empty in r, or nil. The
+// decision checks this only after the derivations, whose own checks would misreport an empty value.
+func (e entity) missing(r *crm.Record, required ...string) *crm.Error {
+	for _, name := range required {
+		if e.value(r, name).IsNull() {
+			return &crm.Error{Code: crm.CodeRequired, Item: name, Message: "the field must not be empty"}
+		}
+	}
+	return nil
+}

@@ -192,11 +192,13 @@ func (x *escrow) grant(e entity, was, now *crm.Record) error {
 	say := func(code crm.Code, format string, args ...any) error {
 		return x.Refuse(&crm.Error{Code: code, Item: e.Name, Message: fmt.Sprintf(format, args...)})
 	}
-	switch {
+	switch missing := e.missing(now, "site", "granted"); {
 	case !x.AtHeadOffice():
 		return say(crm.CodeForbidden, "head office says what a site may promise: run the command against a master")
 	case now.Deleted:
 		return nil
+	case missing != nil:
+		return x.Refuse(missing)
 	case id != now.ID:
 		return say(crm.CodeInvalid, "there is one of each site, whose id follows from what it is of: it must be %s", id)
 	case granted.Int() < 0:

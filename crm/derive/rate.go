@@ -49,10 +49,12 @@ func judgeRates(d *crm.Draft) error {
 			return d.Refuse(&crm.Error{Code: code, Item: e.Name, Message: fmt.Sprintf(format, args...)})
 		}
 		x := ReadRate(e.Entity, now)
-		switch {
+		switch missing := e.missing(now, "base", "currency", "valid_from", "rate"); {
 		case !d.AtHeadOffice():
 			return say(crm.CodeForbidden, "head office keeps the exchange rates: run the command against a master")
 		case now.Deleted:
+		case missing != nil:
+			return d.Refuse(missing)
 		case !IsCurrency(e.value(now, "base").Str()) || !IsCurrency(e.value(now, "currency").Str()):
 			return say(crm.CodeInvalid, "%v and %v are not two currencies: write three capital letters, such as USD", e.value(now, "base"), e.value(now, "currency"))
 		case x.Base == x.Currency:
