@@ -1,0 +1,560 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/cookiejar"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// TestBadInput generates bad values from the schema, for every field of every entity, and sends each
+// by every channel that can write the field. All must return the same code and store nothing.
+// With -short it takes the first value of each kind of fault, and two fields that the portal can write.
+func TestBadInput(t *testing.T) { synctest.Test(t, testBadInput) }
+
+func testBadInput(t *testing.T) {
+	b := newInputRig(t)
+	sampled, sent := map[string]bool{}, map[string]int{}
+	for _, e := range b.schema.Entities {
+		b.record(e.Name)
+		for _, bad := range b.badValues(e) {
+			kind := bad.fault
+			if path := e.Name + "." + bad.field; path == "case.subject" || path == "contact.phone" {
+				kind += " in " + path
+			}
+			if testing.Short() && sampled[kind] {
+				continue
+			}
+			sampled[kind] = true
+			for _, ch := range b.channels() {
+				if b.check(ch, e, bad) {
+					sent[ch.name]++
+				}
+			}
+		}
+	}
+	for _, ch := range b.channels() {
+		if sent[ch.name] == 0 {
+			t.Errorf("nothing was sent by %s", ch.name)
+		}
+	}
+	t.Logf("%d entities; bad values by channel: %v", len(b.schema.Entities), sent)
+}
+
+// An inputRow holds field values as text, which every channel can carry.
+type inputRow map[string]string
+
+// A badValue is a value that must be refused.
+type badValue struct {
+	fault       string
+	field, text string
+	want        crm.Code
+	only        string // "create" or "update" if the other may accept it
+	decided     bool   // it is refused only once the rest of the record is valid
+}
+
+// An inputChannel writes a row, to a new record if id is empty, and returns the error.
+type inputChannel struct {
+	name, op string
+	send     func(entity, id string, row inputRow) *crm.Error
+}
+
+// An inputRig is a node with one valid record of each entity.
+type inputRig struct {
+	t             *testing.T
+	node          *server.Node
+	d             *desk // only the address and token, for the CLI
+	staff, portal *client.Client
+	schema        *crm.Schema
+	ids           map[string]string // by entity; "" if callers cannot create it
+	checked       map[string]bool   // results of accepts
+	serial        int
+}
+
+// newInputRig runs a single master in virtual time, on a simulated loopback interface. It replaces
+// http.DefaultTransport, so the test must not be parallel.
+func newInputRig(t *testing.T) *inputRig {
+	network := simnet.New(simnet.Config{Matrix: wan.Uniform(0, "here"), LocalRTT: time.Millisecond})
+	host, transport := network.Host("here", "127.0.0.1"), http.DefaultTransport
+	t.Cleanup(func() {
+		http.DefaultTransport = transport
+		network.Close()
+	})
+	http.DefaultTransport = &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return host.Dial(ctx, addr) }}
+	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
+	listen := func(addr string) (net.Listener, error) { return host.Listen(port(addr)) }
+	env := server.Env{Logger: slog.New(slog.DiscardHandler), Drain: true, Dial: host.Dial, Listen: listen, ListenHTTP: listen,
+		ListenPacket: func(addr string) (net.PacketConn, error) { return host.ListenPacket(port(addr)) }}
+	settings := server.DefaultSettings()
+	settings.Dir = filepath.Join(t.TempDir(), "hq")
+	settings.Listen = server.Addresses{HTTP: "127.0.0.1:7300", Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401"}
+	_, err := server.Init(t.Context(), server.InitOptions{Settings: settings, Site: "hq"}, env)
+	must(t, err)
+	node, err := server.Open(settings, env)
+	must(t, err)
+	done := make(chan error, 1)
+	go func() { done <- errors.Join(node.Run(t.Context()), node.Close()) }()
+	t.Cleanup(func() { must(t, <-done) })
+	token, err := node.AdminToken()
+	must(t, err)
+	d := &desk{url: "http://" + node.HTTPAddr(), token: filepath.Join(t.TempDir(), "token")}
+	must(t, os.WriteFile(d.token, []byte(token), 0o600))
+	b := &inputRig{t: t, node: node, d: d, ids: map[string]string{}, checked: map[string]bool{}, staff: &client.Client{BaseURL: d.url, Token: token}}
+	for start := time.Now(); node.Master().Ready() != nil; <-time.After(10 * time.Millisecond) { // in virtual time
+		if time.Since(start) > time.Minute {
+			t.Fatal(node.Master().Ready())
+		}
+	}
+	b.schema, err = b.staff.Schema(t.Context())
+	must(t, err)
+
+	jar, err := cookiejar.New(nil)
+	must(t, err)
+	b.portal = &client.Client{BaseURL: d.url + "/portal", HTTP: &http.Client{Jar: jar}}
+	var invitation api.Invitation
+	b.post(b.staff, "contact/"+b.record("contact")+"/invitation", struct{}{}, &invitation)
+	_, link, _ := strings.Cut(invitation.Path, "#link=")
+	b.post(b.portal, "session", map[string]string{"link": link}, new(api.CustomerText))
+	return b
+}
+
+func (b *inputRig) post(c *client.Client, path string, body, into any) {
+	b.t.Helper()
+	text, err := json.Marshal(body)
+	must(b.t, err)
+	req, err := http.NewRequestWithContext(b.t.Context(), "POST", c.BaseURL+"/api/v1/"+path, bytes.NewReader(text))
+	must(b.t, err)
+	req.Header.Set("Content-Type", "application/json")
+	if c.Token != "" {
+		req.Header.Set("Authorization", "Bearer "+c.Token)
+	}
+	resp, err := cmp.Or(c.HTTP, http.DefaultClient).Do(req)
+	must(b.t, err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusCreated {
+		b.t.Fatalf("POST %s: %s", path, resp.Status)
+	}
+	must(b.t, json.NewDecoder(resp.Body).Decode(into))
+}
+
+// systemMade are the entities whose records only the system or a dedicated command creates. They
+// get the bad values that are refused before the record is looked at.
+var systemMade = []string{"entity", "field", "attention", "erasure"}
+
+// goodValues are the values that a valid record needs beyond what the schema says. "@entity" stands
+// for the id of a record, "+entity" for that of a new one, and "#" for a serial number.
+var goodValues = map[string]inputRow{
+	"contact":         {"email": "contact#@example.com", "account": "@account"},
+	"case":            {"contact": "@contact"},
+	"feedback":        {"contact": "@contact"},
+	"rule":            {"entity": "account", "expression": `name != "forbidden"`, "message": "No"},
+	"right":           {"entity": "account"},
+	"connector":       {"roles": "sales"},
+	"emergency":       {"role": "sales"},
+	"allowance":       {"site": "hq", "product": "+product"},
+	"credit_limit":    {"site": "hq", "account": "+account"},
+	"stage_change":    {"external_id": "v#"},
+	"saved_view":      {"entity": "account"},
+	"saved_report":    {"entity": "account", "measure": "count"},
+	"exchange_rate":   {"base": "EUR", "currency": "USD"},
+	"report_schedule": {"report": "@saved_report", "to": "ana@example.com"},
+}
+
+// badByMeaning are bad values that the schema's kinds and limits do not describe, by field or by
+// entity and field.
+var badByMeaning = map[string][]badValue{
+	"time_zone":            {{fault: "unknown time zone", text: "Mars/Olympus", want: crm.CodeInvalid}, {fault: "local time zone", text: "Local", want: crm.CodeInvalid}},
+	"account.territory":    {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
+	"lead.territory":       {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
+	"saved_view.entity":    {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, only: "create"}},
+	"saved_view.filter":    {{fault: "malformed filter", text: "name ==", want: crm.CodeInvalid}},
+	"saved_report.entity":  {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, only: "create"}},
+	"report_schedule.hour": {{fault: "hour out of range", text: "24", want: crm.CodeInvalid}},
+	"report_schedule.to":   {{fault: "not a list of e-mail addresses", text: "ana", want: crm.CodeInvalid}},
+	"feedback.score":       {{fault: "score off the scale", text: "11", want: crm.CodeInvalid}},
+}
+
+// record returns the id of a valid record of the entity, "" if callers cannot create one.
+func (b *inputRig) record(entity string) string {
+	if _, ok := b.ids[entity]; !ok && !slices.Contains(systemMade, entity) {
+		b.ids[entity] = b.newRecord(entity)
+	}
+	return b.ids[entity]
+}
+
+func (b *inputRig) newRecord(entity string) string {
+	row := b.goodRow(b.schema.Entity(entity))
+	made, err := b.staff.Create(b.t.Context(), entity, row.fields(), 0)
+	if err != nil {
+		b.t.Errorf("a valid %s cannot be created from %v; add it to goodValues: %v", entity, row, err)
+		return ""
+	}
+	return made.Item.ID
+}
+
+func (b *inputRig) goodRow(e *crm.Entity) inputRow {
+	row := inputRow{}
+	for _, f := range e.Fields {
+		if _, known := goodValues[e.Name][f.Name]; known || f.Required && f.Default == "" && f.Series == "" && !f.ReadOnly {
+			row[f.Name] = b.goodValue(e, f)
+		}
+	}
+	return row
+}
+
+func (b *inputRig) goodValue(e *crm.Entity, f *crm.Field) string {
+	b.serial++
+	text, known := goodValues[e.Name][f.Name]
+	switch {
+	case known:
+	case f.Kind == crm.Link:
+		text = "@" + f.Target
+	case len(f.Options) > 0:
+		text = f.Options[0].Value
+	case f.Money:
+		text = "1 EUR"
+	case f.Kind == crm.Date:
+		text = noon.AddDate(0, 0, -b.serial).Format(time.DateOnly)
+	default:
+		text = cmp.Or(map[crm.Kind]string{crm.Integer: "1", crm.Decimal: "1", crm.Bool: "true", crm.Instant: time.Now().Add(30 * time.Minute).Format(time.RFC3339),
+			crm.Email: "user#@example.com", crm.URL: "https://example.com", crm.Phone: "+47 22 00 00 00", crm.File: "Ynl0ZXM="}[f.Kind], "v#")
+	}
+	if entity, ok := strings.CutPrefix(text, "@"); ok {
+		return b.record(entity)
+	}
+	if entity, ok := strings.CutPrefix(text, "+"); ok && known {
+		return b.newRecord(entity)
+	}
+	return strings.ReplaceAll(text, "#", fmt.Sprint(b.serial))
+}
+
+// badValues generates the bad values of an entity.
+func (b *inputRig) badValues(e *crm.Entity) []badValue {
+	all := []badValue{
+		{fault: "unknown field", field: "no_such_field", text: "x", want: crm.CodeUnknownField},
+		{fault: "system field", field: "created_by", text: "x", want: crm.CodeReadOnly},
+	}
+	for _, f := range e.Fields {
+		for _, bad := range b.badValuesOf(e, f) {
+			bad.field = f.Name
+			if f.Immut && bad.decided && bad.only == "" { // any change of it is refused
+				bad.only = "create"
+			}
+			all = append(all, bad)
+		}
+	}
+	return all
+}
+
+func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
+	if f.ReadOnly {
+		return []badValue{{fault: "read-only field", text: "1", want: crm.CodeReadOnly}}
+	}
+	invalid := func(fault, text string) { out = append(out, badValue{fault: fault, text: text, want: crm.CodeInvalid}) }
+	tooLarge := func(fault, text string) {
+		out = append(out, badValue{fault: fault, text: text, want: crm.CodeTooLarge})
+	}
+	decided := func(fault, text string, want crm.Code, only string) {
+		out = append(out, badValue{fault: fault, text: text, want: want, only: only, decided: true})
+	}
+	long := strings.Repeat("x", cmp.Or(f.Max, crm.MaxText)+1)
+	switch f.Kind {
+	case crm.Text, crm.Address:
+		tooLarge("too long", long)
+		invalid("control character", "a\x01b")
+	case crm.Sealed:
+		tooLarge("too long to encrypt", strings.Repeat("x", f.MaxSealed()+1))
+		if f.Format == crm.FormatIBAN {
+			invalid("wrong check digits", "NO9386011117948")
+		}
+	case crm.Integer:
+		invalid("not an integer", "many")
+		invalid("fraction", "1.5")
+		invalid("integer out of range", "9223372036854775808")
+	case crm.Decimal:
+		invalid("not a number", "much")
+		invalid("number out of range", "9223372036854775808")
+		if !f.Money {
+			invalid("currency on a plain number", "5 EUR")
+		}
+	case crm.Bool:
+		invalid("not a boolean", "maybe")
+	case crm.Date, crm.Instant:
+		invalid("no such day", "2026-02-30")
+		invalid("year out of range", "0999-01-01")
+	case crm.Choice, crm.Choices:
+		if len(f.Options) > 0 {
+			invalid("unknown choice", "no such choice")
+		} else {
+			invalid("control character in a choice", "a\x01b")
+		}
+	case crm.Email:
+		invalid("not an e-mail address", "ana.example.com")
+		tooLarge("e-mail address too long", "ana@"+long)
+	case crm.URL:
+		invalid("not a web address", "ftp://example.com")
+	case crm.Phone:
+		invalid("not a phone number", "none")
+	case crm.File:
+		invalid("not base64", "***")
+	case crm.Link: // text that is not an id is not bad everywhere: the CLI and imports look it up as a key
+		if e.Name+"."+f.Name != "order.credit_limit" { // derived: any value is replaced
+			decided("dangling link", crm.RecordID{0: 0xff, 15: 1}.String(), crm.CodeNotFound, "")
+		}
+	default:
+		b.t.Errorf("%s.%s: no bad values are known for the kind %s", e.Name, f.Name, f.Kind)
+	}
+	switch {
+	case f.Required && f.Default == "" && f.Series == "":
+		decided("required value missing", "", crm.CodeRequired, "")
+	case f.Required && len(f.Moves) > 0:
+		decided("status cleared", "", crm.CodeTransition, "update")
+	case f.Required && !f.Immut:
+		decided("required value cleared", "", crm.CodeRequired, "update")
+	}
+	if f.Unique && !f.Immut && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) { // an import that creates would update the holder
+		decided("duplicate value", "", crm.CodeDuplicateKey, "update")
+	}
+	if f.Immut && f.Kind == crm.Text && f.Required {
+		decided("immutable field", cmp.Or(map[string]string{"entity": "contact", "base": "GBP", "currency": "GBP"}[f.Name], "other"), crm.CodeReadOnly, "update")
+	}
+	for _, bad := range slices.Concat(badByMeaning[f.Name], badByMeaning[e.Name+"."+f.Name]) {
+		decided(bad.fault, bad.text, bad.want, bad.only)
+	}
+	return out
+}
+
+// check sends a bad value by a channel, and reports whether the channel can carry it.
+func (b *inputRig) check(ch inputChannel, e *crm.Entity, bad badValue) bool {
+	id := b.record(e.Name)
+	if bad.only != "" && bad.only != ch.op || id == "" && (bad.decided || ch.op == "update") || !b.accepts(ch, e, bad.field) {
+		return false
+	}
+	row := inputRow{}
+	if ch.op == "create" {
+		row, id = b.goodRow(e), ""
+	}
+	if e.Name == "report_schedule" && bad.field == "dashboard" { // it has one or the other
+		delete(row, "report")
+	}
+	if row[bad.field] = bad.text; bad.want == crm.CodeDuplicateKey {
+		holder := b.goodRow(e)
+		holder[bad.field] = b.goodValue(e, e.Field(bad.field))
+		if err := b.byAPI(b.staff)(e.Name, "", holder); err != nil {
+			b.t.Errorf("a second %s cannot be created: %v", e.Name, err)
+		}
+		row[bad.field] = holder[bad.field]
+	}
+	before, _ := b.changedSince(crm.Pending, ch, id)
+	got := cmp.Or(ch.send(e.Name, id, row), &crm.Error{})
+	b.removeJobs(ch)
+	if _, changed := b.changedSince(before, ch, id); got.Code != bad.want || changed != nil {
+		b.t.Errorf("%s.%s, %s, by %s: code %q (%.200s), changed %v; want %q and no change", e.Name, bad.field, bad.fault, ch.name, got.Code, got.Message, changed, bad.want)
+	}
+	return true
+}
+
+// removeJobs keeps the list of jobs short, which every import reads.
+func (b *inputRig) removeJobs(ch inputChannel) {
+	if !strings.HasPrefix(ch.name, "import") {
+		return
+	}
+	jobs, err := b.staff.Jobs(b.t.Context())
+	must(b.t, err)
+	for _, job := range jobs {
+		must(b.t, b.staff.RemoveJob(b.t.Context(), job.ID))
+	}
+}
+
+// accepts reports whether a channel can write a field. For the portal that depends on the
+// customer's permissions. Any other channel must store a valid record, so that its errors are
+// known to come from the bad value.
+func (b *inputRig) accepts(ch inputChannel, e *crm.Entity, field string) bool {
+	portal, f := strings.HasPrefix(ch.name, "portal"), e.Field(field)
+	if b.ids[e.Name] == "" || !portal && ch.op == "update" {
+		return !portal
+	}
+	key := ch.name + " " + e.Name
+	if portal {
+		key += "." + field
+	}
+	ok, checked := b.checked[key]
+	if checked {
+		return ok
+	}
+	row, id := inputRow{}, b.ids[e.Name]
+	if ch.op == "create" {
+		row, id = b.goodRow(e), ""
+	}
+	if portal && f == nil { // an unknown field, of an entity that customers can write
+		f = e.Field(e.Title[0])
+	}
+	if portal && f != nil {
+		row[f.Name] = b.goodValue(e, f)
+	}
+	err := ch.send(e.Name, id, row)
+	if err != nil && !portal {
+		b.t.Errorf("a valid %s is refused by %s: %v", e.Name, ch.name, err)
+	}
+	b.checked[key] = err == nil
+	return err == nil
+}
+
+// changedSince returns the node's revision, and the entities of the records that callers have changed
+// after rev. The record that logs a mass update does not count.
+func (b *inputRig) changedSince(rev crm.Rev, ch inputChannel, target string) (now crm.Rev, entities []string) {
+	f, err := b.node.Master().Read(b.t.Context(), crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+		for rec, err := range rd.Recent(false, nil) {
+			if err != nil || rec.Stamp.Rev <= rev {
+				return err
+			}
+			log := ch.name == "mass update" && rec.Entity == catalog.MassUpdate && rec.ID.String() != target
+			if !log && (rec.Stamp.Actor == "admin" || access.IsCustomer(rec.Stamp.Actor)) { // not the node itself
+				entities = append(entities, rd.Schema().EntityByID(rec.Entity).Name)
+			}
+		}
+		return nil
+	})
+	must(b.t, err)
+	return f.Rev, entities
+}
+
+func (b *inputRig) channels() []inputChannel {
+	out := []inputChannel{{"mass update", "update", b.byMassUpdate}}
+	for _, op := range []string{"create", "update"} {
+		out = append(out, inputChannel{"API " + op, op, b.byAPI(b.staff)}, inputChannel{"mutation " + op, op, b.byMutation},
+			inputChannel{"CLI " + op, op, b.byCLI}, inputChannel{"import " + op, op, b.byImport}, inputChannel{"portal " + op, op, b.byAPI(b.portal)})
+	}
+	return out
+}
+
+func (r inputRow) fields() api.Fields {
+	out := api.Fields{}
+	for name, text := range r {
+		out[name] = text
+	}
+	return out
+}
+
+func (b *inputRig) raw(r inputRow) map[string]json.RawMessage {
+	out := map[string]json.RawMessage{}
+	for name, text := range r {
+		var err error
+		out[name], err = json.Marshal(text)
+		must(b.t, err)
+	}
+	return out
+}
+
+func inputError(err error) *crm.Error {
+	if err == nil {
+		return nil
+	}
+	return &crm.Error{Code: crm.CodeOf(err), Message: err.Error()}
+}
+
+func (b *inputRig) byAPI(c *client.Client) func(entity, id string, row inputRow) *crm.Error {
+	return func(entity, id string, row inputRow) *crm.Error {
+		if id == "" {
+			_, err := c.Create(b.t.Context(), entity, row.fields(), 0)
+			return inputError(err)
+		}
+		_, err := c.Patch(b.t.Context(), entity, id, "", row.fields(), 0)
+		return inputError(err)
+	}
+}
+
+func (b *inputRig) byMutation(entity, id string, row inputRow) *crm.Error {
+	op := crm.OpText{Op: "patch", Entity: entity, Record: id, Fields: b.raw(row)}
+	if id == "" {
+		op.Op = "create"
+	}
+	_, err := b.staff.Mutate(b.t.Context(), api.MutationText{Ops: []crm.OpText{op}}, 0)
+	return inputError(err)
+}
+
+func (b *inputRig) byMassUpdate(entity, id string, row inputRow) *crm.Error {
+	job, err := b.staff.StartMassUpdate(b.t.Context(), api.MassUpdate{Verb: api.MassPatch, Entity: entity, Records: []api.MassRecord{{ID: id}}, Set: b.raw(row)})
+	for err == nil && job.State.Active() {
+		job, err = b.staff.Job(b.t.Context(), job.ID, time.Second)
+	}
+	if len(job.Left) > 0 {
+		return &crm.Error{Code: job.Left[0].Code, Message: job.Left[0].Why}
+	}
+	return inputError(cmp.Or(err, job.Error.Err()))
+}
+
+var printedCode = regexp.MustCompile(`(?m)^tradepost: .* \[([a-z_/]+)\]$`)
+
+// printedError returns the error that a command has printed.
+func printedError(r result) *crm.Error {
+	if r.code == 0 {
+		return nil
+	}
+	e := &crm.Error{Message: r.stderr}
+	if m := printedCode.FindStringSubmatch(r.stderr); m != nil {
+		e.Code = crm.Code(m[1])
+	}
+	return e
+}
+
+func (b *inputRig) byCLI(entity, id string, row inputRow) *crm.Error {
+	args := []string{"record", "update", entity, id}
+	if id == "" {
+		args = []string{"record", "create", entity}
+	}
+	for _, name := range slices.Sorted(maps.Keys(row)) {
+		args = append(args, name+"="+row[name])
+	}
+	return printedError(tradepost(b.t, b.d, "", args...))
+}
+
+func (b *inputRig) byImport(entity, id string, row inputRow) *crm.Error {
+	row = maps.Clone(row)
+	args := []string{"import", "-o", "json", entity}
+	if id != "" {
+		row["id"], args = id, append(args, "--key", "id", "--mode", "update")
+	} else { // a column that is left out, so that no row is empty and no file repeats an earlier one
+		b.serial++
+		row["serial"], args = fmt.Sprint(b.serial), append(args, "--map", "serial=")
+	}
+	header := slices.Sorted(maps.Keys(row))
+	var cells []string
+	for _, name := range header {
+		cells = append(cells, row[name])
+	}
+	var file strings.Builder
+	must(b.t, csv.NewWriter(&file).WriteAll([][]string{header, cells}))
+	r := tradepost(b.t, b.d, "", append(args, csvIn(b.t, file.String()))...)
+	var out struct{ Failures []api.RowProblem }
+	if r.code != 0 && json.Unmarshal([]byte(r.stdout), &out) == nil && len(out.Failures) > 0 {
+		return &crm.Error{Code: out.Failures[0].Code, Message: out.Failures[0].Error}
+	}
+	return printedError(r)
+}
