@@ -27,8 +27,9 @@ const (
 type Caller struct {
 	Actor           string // whose permissions apply
 	Channel         Channel
-	Session         string    // id of the browser session; "" for a token or background work
-	AuthenticatedAt time.Time // of the last interactive login at this node; zero: none
+	Session         string          // id of the browser session; "" for a token or background work
+	AuthenticatedAt time.Time       // of the last interactive login at this node; zero: none
+	Key             *IdempotencyKey // of the current request; nil: none
 }
 
 // RecentLogin is how long an authentication counts as recent.

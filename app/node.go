@@ -11,8 +11,12 @@ import (
 type Node interface {
 	// Commit takes an edit. When it returns nil, the edit is durable and readable at this node.
 	// An error means that nothing changed, except that after crm.CodeTimeout or
-	// crm.CodeUnsynced the outcome is unknown.
+	// crm.CodeUnsynced the outcome is unknown. The request's idempotency key is stored atomically
+	// with the edit; if an earlier edit holds it, the error has crm.CodeKeyInUse.
 	Commit(ctx context.Context, req crm.Request) (crm.Receipt, error)
+	// Recall returns the record of an idempotency key whose edit is durable and readable at this
+	// node, or nil. With latest, a master first tries to catch up with the leader.
+	Recall(ctx context.Context, id crm.KeyID, latest bool) (*crm.KeyRecord, error)
 	// Try returns what Commit would do now, without document numbers. It changes nothing.
 	Try(ctx context.Context, req crm.Request) (crm.Decision, error)
 	// Await returns the outcome of an edit of this node once the masters have decided it and

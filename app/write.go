@@ -15,8 +15,8 @@ import (
 // CommitTimeout bounds how long a node may take to commit one edit.
 const CommitTimeout = 30 * time.Second
 
-// A Builder fills in the intent, ops and guards of an edit from what the caller sees. The actor
-// is already set. The Reader is valid until the Builder returns.
+// A Builder fills in the intent, ops, guards and result of an edit from what the caller sees. The
+// actor is already set. The Reader is valid until the Builder returns.
 type Builder func(rd *store.Reader, req *crm.Request) error
 
 // A Validator checks an edit against what its actor sees, and returns a *crm.Error if a value is
@@ -38,7 +38,20 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 // outcome if the masters have already decided; otherwise [App.Await] returns it. If the masters
 // refuse the edit, the error is a [*Rejection]. After an error nothing has changed, except that
 // after crm.CodeTimeout or crm.CodeUnsynced the outcome is unknown.
+//
+// Build the answer from the Receipt's Result: it is the one that build set, with the records of
+// the ops if it names none. If an earlier attempt with the caller's idempotency key committed the
+// edit, Write returns that attempt's Receipt or Rejection and does not call build. The nth edit of
+// a request is matched with the nth of the earlier attempt; see also [App.Replay]. If the key was
+// used for a different request, the error has crm.CodeKeyReused.
 func (a *App) Write(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Receipt, error) {
+	if c.Key != nil {
+		return a.writeOnce(ctx, c, d, build)
+	}
+	return a.write(ctx, c, d, build)
+}
+
+func (a *App) write(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Receipt, error) {
 	var built crm.Request
 	req, err := a.prepare(ctx, c, d, func(rd *store.Reader, req *crm.Request) error {
 		if err := build(rd, req); err != nil {
@@ -47,8 +60,14 @@ func (a *App) Write(ctx context.Context, c Caller, d crm.Demand, build Builder) 
 		built = *req
 		return a.checkLease(c)
 	})
+	if err == nil {
+		err = a.attachKey(c, &req)
+	}
 	if err != nil {
 		return crm.Receipt{}, a.auditFailure(c, built, err)
+	}
+	if len(req.Result.Records) == 0 {
+		req.Result.Records = recordsOf(req.Ops)
 	}
 	if a.cfg.Audit != nil {
 		if err := a.cfg.Audit.Write(a.auditEntry(c, req)); err != nil {
@@ -58,10 +77,20 @@ func (a *App) Write(ctx context.Context, c Caller, d crm.Demand, build Builder) 
 	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
 	defer cancel()
 	receipt, err := a.cfg.Node.Commit(ctx, req)
+	receipt.Intent, receipt.Result = req.Intent, req.Result
 	if err = cmp.Or(Rejected(req.Intent, receipt.Outcome), err); err != nil {
 		return receipt, a.auditFailure(c, req, err)
 	}
 	return receipt, nil
+}
+
+// recordsOf returns the records that ops name, once for each run of ops on the same record.
+func recordsOf(ops []crm.Op) []crm.RecordRef {
+	refs := make([]crm.RecordRef, len(ops))
+	for i := range ops {
+		refs[i] = crm.RecordRef{Entity: ops[i].Entity, ID: ops[i].Record}
+	}
+	return slices.Compact(refs)
 }
 
 // Commit is Write for an edit that is already built. The actor is the caller's, whatever req says.

@@ -30,6 +30,8 @@ type Mutation struct {
 	Intent      string // "opportunity.advance": for the audit trail and resubmission
 	Ops         []Op
 	Guards      []Guard
+	Key         *RequestKey // nil: the request had no idempotency key
+	Result      Result      // encoded only with a Key
 }
 
 // OpKind says what an op does. Numbers are stored and sent: never renumber.
@@ -130,6 +132,9 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 		dst = append(dst, g.Record[:]...)
 		dst = AppendValue(binary.AppendUvarint(dst, uint64(g.Field)), g.Value)
 	}
+	if m.Key != nil {
+		dst = appendKeyed(dst, m.Key, m.Result, m.Ops)
+	}
 	return dst
 }
 
@@ -158,6 +163,10 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	m.HLC, m.Actor, m.Schema, m.Intent = HLC(d.uint64()), d.string(), Rev(d.uvarint()), d.string()
 	m.Ops = d.ops(m)
 	m.Guards = d.guards()
+	if len(d.s) > 0 {
+		m.Key = new(RequestKey)
+		*m.Key, m.Result = d.keyed(m.Ops)
+	}
 	if err := d.finish(); err != nil {
 		return nil, fmt.Errorf("mutation: %w", err)
 	}

@@ -38,6 +38,8 @@ type Request struct {
 	Intent string
 	Ops    []Op
 	Guards []Guard
+	Result Result      // what the answer to the request shows
+	Key    *RequestKey // nil: the request has no idempotency key
 }
 
 // Mutation returns what a node whose base has lineage l makes of r, without its
@@ -47,6 +49,9 @@ type Request struct {
 // unknown timeline for nothing.
 func (r Request) Mutation(node NodeID, l Lineage) *Mutation {
 	m := &Mutation{Node: node, Timeline: l.Timeline, Actor: r.Actor, Intent: r.Intent, Ops: slices.Clone(r.Ops), Guards: r.Guards}
+	if r.Key != nil {
+		m.Key, m.Result = r.Key, r.Result
+	}
 	for i := range m.Ops {
 		op := &m.Ops[i]
 		op.Cells, op.Seen = slices.Clone(op.Cells), l.vouch(op.Seen, node)
@@ -60,6 +65,11 @@ type Receipt struct {
 	Node    NodeID
 	Seq     Seq
 	Outcome *Outcome // nil while the master has not decided: "saved here"
+
+	// A node's Commit leaves the rest empty; app.Write fills it in.
+	Intent   string
+	Result   Result
+	Replayed bool // an earlier attempt with the same idempotency key committed the edit
 }
 
 // Level is a consistency demand on a read (DESIGN §5.7).

@@ -40,7 +40,7 @@ type BackupInfo struct {
 }
 
 const (
-	backupFormat = 2
+	backupFormat = 3
 	backupMagic  = "TPBACKUP"
 	trailerEnd   = 4 + 4 + len(backupMagic)
 	maxTrailer   = 64 << 10

@@ -86,6 +86,9 @@ func (f *FSM) push(e PushEntry) (Verdict, error) {
 	if !known {
 		return refuse(crm.CodeForbidden, "push", e.Node, "the node has never been admitted"), nil
 	}
+	if err := f.tx.ExpireKeys(e.ReceivedMillis); err != nil {
+		return Verdict{}, err
+	}
 	before := n
 	var v Verdict
 	for _, raw := range e.Mutations {
@@ -177,7 +180,7 @@ func (f *FSM) decideNext(n *store.NodeState, e PushEntry, m *mutation, who *memb
 	if err != nil {
 		return Decided{}, err
 	}
-	dec, err := f.safeDecide(m, env)
+	dec, err := f.decideOnce(m, env, who, e.ReceivedMillis)
 	if err != nil {
 		return Decided{}, err
 	}

@@ -210,6 +210,9 @@ func (w *writer) takeAll(group []*commit) (err error) {
 	if w.taken == 0 {
 		return errNothing
 	}
+	if err := w.j.ExpireKeys(group[0].at.UnixMilli()); err != nil {
+		return err
+	}
 	return w.j.SetIdentity(w.id)
 }
 
@@ -248,6 +251,9 @@ func (w *writer) judge(req crm.Request) (j judged, refusal, failure error) {
 
 // take returns what is wrong with the request, as judge does, or keeps it.
 func (w *writer) take(c *commit) (refusal, failure error) {
+	if err := w.checkKey(c); err != nil {
+		return err, nil
+	}
 	j, refusal, failure := w.judge(c.req)
 	if refusal != nil || failure != nil {
 		return refusal, failure
@@ -300,6 +306,9 @@ func (w *writer) keep(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decisi
 		return err
 	}
 	if err := w.overlay(m.Seq, dec); err != nil {
+		return err
+	}
+	if err := putKey(w.j, m, c.at.UnixMilli()); err != nil {
 		return err
 	}
 	if c.also != nil {

@@ -125,6 +125,9 @@ func move(j *store.JTx, m *movable, s screens, prev crm.ChainHash) (crm.ChainHas
 		chain := crm.Withheld{Node: m.Node, Seq: m.Seq, Prev: prev}.Renumbered().After
 		return chain, j.Append(store.Entry{Seq: m.Seq, At: m.at, Chain: chain, Rev: crm.Pending, Withheld: true})
 	}
+	if err := putKey(j, &m.Mutation, m.at); err != nil { // it names the edit by its number
+		return prev, err
+	}
 	encoded := crm.AppendMutation(nil, &m.Mutation)
 	chain := crm.Chain(prev, encoded)
 	return chain, j.Append(store.Entry{Seq: m.Seq, At: m.at, Chain: chain, Bytes: encoded})

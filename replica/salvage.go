@@ -71,6 +71,7 @@ type salvager struct {
 	whole []crm.Seq // nothing of them is lost
 	gone  []crm.Seq // decided
 	lost  []givenUp
+	keys  int // idempotency keys that were dropped
 }
 
 // A givenUp is an edit whose bytes are damaged, as far as the overlay shows what it
@@ -87,10 +88,14 @@ func (s *salvager) all(j *store.JTx) error {
 	if err := s.entries(); err != nil {
 		return err
 	}
+	var err error
+	if s.keys, err = j.DropDamagedKeys(); err != nil {
+		return err
+	}
 	if err := j.ClearOverlay(); err != nil {
 		return err
 	}
-	err := s.r.base.View(func(tx *store.Tx) error { return s.r.refoldIn(j, tx) })
+	err = s.r.base.View(func(tx *store.Tx) error { return s.r.refoldIn(j, tx) })
 	if errors.Is(err, errNothing) {
 		return nil
 	}
@@ -229,6 +234,9 @@ func (s *salvager) tell() {
 	}
 	if len(s.whole)+len(s.gone) > 0 {
 		log.Warn("entries of the journal were damaged", "edits_whole", s.whole, "decided_edits_not_kept_for_a_restore", s.gone)
+	}
+	if s.keys > 0 {
+		log.Warn("damaged idempotency keys were dropped; a retry with one of them counts as a new request", "keys", s.keys)
 	}
 	s.r.change(func(l *link) { l.givenUp += len(s.lost) })
 }

@@ -184,5 +184,5 @@ func (c *baseCheck) allRows() error {
 
 // beside checks what stands beside the records.
 func (c *baseCheck) beside() error {
-	return c.values(bucketHistory, bucketState, bucketMeta, bucketStage, bucketRefused, bucketNode, bucketOutcome)
+	return c.values(bucketHistory, bucketState, bucketMeta, bucketStage, bucketRefused, bucketNode, bucketOutcome, bucketKeys)
 }

@@ -37,7 +37,7 @@ func (c *journalCheck) run() error {
 }
 
 func (c *journalCheck) entries() error {
-	return c.values(bucketSelf, bucketMeta, bucketSeries, bucketOutbox, bucketTail, bucketOverlay)
+	return c.values(bucketSelf, bucketMeta, bucketSeries, bucketOutbox, bucketTail, bucketOverlay, bucketKeys)
 }
 
 // queue compares the counters with the outbox.

@@ -73,7 +73,7 @@ func TestOpenJournalRefusesAnOlderFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	boltEdit(t, path, olderFormat)
-	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this program reads only 2") {
+	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this program reads only 3") {
 		t.Errorf("OpenJournal: %v", err)
 	}
 }
@@ -113,7 +113,7 @@ func TestOpenRefuses(t *testing.T) {
 				return tx.Bucket(bucketFormat.top()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion+1))
 			})
 		}, crm.CodeFormat, "upgrade tradepost"},
-		{"older", func(t *testing.T, path string) { boltEdit(t, path, olderFormat) }, crm.CodeFormat, "its format is version 1 and this program reads only 2"},
+		{"older", func(t *testing.T, path string) { boltEdit(t, path, olderFormat) }, crm.CodeFormat, "its format is version 2 and this program reads only 3"},
 		{"no version", func(t *testing.T, path string) {
 			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.Bucket(bucketFormat.top()).Delete([]byte("format")) })
 		}, crm.CodeCorrupt, "no version"},

@@ -9,7 +9,7 @@ import (
 )
 
 // formatVersion numbers the layout below, of both files. A file of any other version is refused.
-const formatVersion = 2
+const formatVersion = 3
 
 // kind names what a file is.
 type kind string
@@ -50,6 +50,8 @@ var (
 	bucketOutcome = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
 	bucketStage   = bucket{"stage", "any", "crc:4 item"}
 	bucketHistory = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
+	bucketKeys    = bucket{"idempotency", "key:16", "crc:4 key record"}
+	bucketExpiry  = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
 
 	bucketSelf    = bucket{"state", `"highest" "layout" | "depth" | "identity"`, "crc:4 number:8 | crc:4 entries:8 bytes:8 | crc:4 node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8 cluster_size:2 cluster site"}
 	bucketOutbox  = bucket{"outbox", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 mutation"}
@@ -63,9 +65,9 @@ var (
 // layout lists the buckets of each kind of file, in the order of docs/format.md.
 var layout = map[kind][]bucket{
 	baseFile: {bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketGone, bucketLeft, bucketIndex, bucketRoots,
-		bucketBuried, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketHistory},
+		bucketBuried, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketHistory, bucketKeys, bucketExpiry},
 	journalFile: {bucketFormat, bucketSelf, bucketMeta, bucketOutbox, bucketTail, bucketOverlay, bucketIndex, bucketRoots, bucketBuried, bucketWords,
-		bucketTouch, bucketTouched, bucketSeries},
+		bucketTouch, bucketTouched, bucketSeries, bucketKeys, bucketExpiry},
 }
 
 // top returns the name of the bucket at the top of the file.

@@ -36,6 +36,8 @@ var rules = map[kind][]rule{
 		{bucketOutcome, 12, true, func(_, v []byte) error { _, err := decodeOutcome(v); return err }},
 		{bucketStage, 0, true, anyBody},
 		{bucketHistory, historyKeySize, true, aRecord},
+		{bucketKeys, len(crm.KeyID{}), true, aKeyRecord},
+		{bucketExpiry, expiryKeySize, false, empty},
 	},
 	journalFile: {
 		{bucketSelf, 0, true, anyBody},
@@ -49,6 +51,8 @@ var rules = map[kind][]rule{
 		{bucketTouch, keySize + 8, false, empty},
 		{bucketTouched, 8 + keySize, false, empty},
 		{bucketSeries, 0, true, ofSize(8)},
+		{bucketKeys, len(crm.KeyID{}), true, aKeyRecord},
+		{bucketExpiry, expiryKeySize, false, empty},
 	},
 }
 

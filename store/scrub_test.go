@@ -163,6 +163,10 @@ func (s stray) flip(t *testing.T, f *file) {
 func TestScrubFindsEachValue(t *testing.T) {
 	db := tradingBase(t)
 	j := tradingJournal(t, db)
+	key := &crm.KeyRecord{Expires: 1}
+	if err := errors.Join(db.Update(func(tx *Tx) error { return tx.PutKeyRecord(key) }), j.Update(func(tx *JTx) error { return tx.PutKeyRecord(key) })); err != nil {
+		t.Fatal(err)
+	}
 	for _, f := range []*file{db.file, j.file} {
 		all := values(t, f)
 		seen := map[string]int{}

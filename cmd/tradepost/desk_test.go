@@ -217,6 +217,8 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 	return crm.Receipt{Node: deskNode, Seq: d.seq, Outcome: &o}, err
 }
 
+func (d *desk) Recall(context.Context, crm.KeyID, bool) (*crm.KeyRecord, error) { return nil, nil }
+
 func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -53,6 +53,8 @@ var exitCodes = map[crm.Code]int{
 	crm.CodeApproval:          exitFailed,
 	crm.CodeRule:              exitFailed,
 	crm.CodeGuard:             exitFailed,
+	crm.CodeKeyReused:         exitFailed,
+	crm.CodeKeyInUse:          exitFailed,
 	crm.CodeDependsOn:         exitFailed,
 	crm.CodeTerritory:         exitDenied,
 	crm.CodeConflict:          exitFailed,

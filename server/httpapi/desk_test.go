@@ -175,6 +175,8 @@ func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 	return receipt, nil
 }
 
+func (d *desk) Recall(context.Context, crm.KeyID, bool) (*crm.KeyRecord, error) { return nil, nil }
+
 func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
 	m := req.Mutation(deskNode, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())

@@ -1,0 +1,78 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+func (b *branch) commitKeyed(name string) error {
+	_, err := b.Commit(b.t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{account(name, text(accTerritory, "north"))}, Key: &crm.RequestKey{ID: crm.KeyID{1}}})
+	return err
+}
+
+// recalled returns the Seq of the edit that holds the key of commitKeyed, 0 if none does.
+func (b *branch) recalled() crm.Seq {
+	b.t.Helper()
+	k, err := b.Recall(b.t.Context(), crm.KeyID{1}, false)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	if k == nil {
+		return 0
+	}
+	return k.Seq
+}
+
+func TestKey_LastsADay(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScripted(t)
+		m.edit(account("acme", text(accTerritory, "north")))
+		b := start(t, m, t.TempDir())
+		b.want(b.commitKeyed("first"), nil)
+		first := b.Status().Seq
+		dir := b.cfg.Dir
+		b.stop()
+		b.want(b.Close(), nil)
+		time.Sleep(crm.KeyTTL - time.Minute) // virtual time
+		b = start(t, m, dir)
+		b.want(b.recalled(), first)
+		b.want(crm.CodeOf(b.commitKeyed("second")), crm.CodeKeyInUse)
+		time.Sleep(time.Minute)
+		b.want(b.recalled(), crm.Seq(0))
+		b.want(b.commitKeyed("second"), nil)
+		b.sound()
+	})
+}
+
+// A retry must not acknowledge an edit that a crash could still take back.
+func TestKey_IsNotReplayedBeforeItIsDurable(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScripted(t)
+		m.edit(account("acme", text(accTerritory, "north")))
+		disk := &unsure{file: "journal.db"}
+		b := start(t, m, t.TempDir(), disk.disk)
+		last := b.Status().Seq
+		disk.sick.Store(true)
+		b.want(crm.CodeOf(b.commitKeyed("doubtful")), crm.CodeUnsynced)
+		_, err := b.Recall(t.Context(), crm.KeyID{1}, false)
+		b.want(crm.CodeOf(err), crm.CodeUnsynced)
+		disk.sick.Store(false)
+		b.want(b.recalled(), last+1)
+	})
+}
+
+func TestKey_FollowsARenumberedEdit(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newScripted(t)
+		old := putBack(t, m)
+		m.cut()
+		b := open(t, m, old)
+		b.want(b.commitKeyed("new"), nil)
+		b.want(b.recalled(), crm.Seq(2))
+		m.heal()
+		b.run(m)
+		b.want(b.recalled(), crm.Seq(5))
+	})
+}
