@@ -53,6 +53,7 @@ type Call struct {
 	Emergency *crm.Record    // the break-glass access that the caller used; nil: none
 	Scanned   int            // records examined
 	Version   string         // identifies the state of the result, for conditional requests; "": none
+	Replayed  bool           // an earlier attempt with the same idempotency key committed every edit
 
 	freshness crm.Freshness
 	trail     trail

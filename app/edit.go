@@ -11,12 +11,10 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An Edit is a request, and what its result shows.
+// An Edit is a request, and what its result shows. If Result.More is set, the Filler is called
+// again once the edit is committed.
 type Edit struct {
 	crm.Request
-	Shown   []Subject
-	Created bool // the result is a new record
-	More    bool // another edit follows: the Filler is called again once this one is committed
 
 	pasted []pasted
 }
@@ -28,7 +26,9 @@ type Subject struct {
 }
 
 // Show adds a record to the result.
-func (ed *Edit) Show(e *crm.Entity, id crm.RecordID) { ed.Shown = append(ed.Shown, Subject{e, id}) }
+func (ed *Edit) Show(e *crm.Entity, id crm.RecordID) {
+	ed.Result.Records = append(ed.Result.Records, crm.RecordRef{Entity: e.ID, ID: id})
+}
 
 // Set makes ops the edit, as by a user who has seen what the reader shows now.
 func (ed *Edit) Set(rd *Reader, intent string, ops []crm.Op) (err error) {
@@ -69,6 +69,8 @@ func (c *Call) WriteMany(ctx context.Context, fill Filler) (Written, error) {
 	return out, err
 }
 
+// write builds its result from the receipt, because fill does not run for an edit that an earlier
+// attempt committed.
 func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, error) {
 	var ed Edit
 	build, err := c.builder(ctx, &ed, fill)
@@ -76,27 +78,31 @@ func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, erro
 		return Written{}, nil, err
 	}
 	receipt, err := c.App.Write(ctx, c.Caller, c.Demand, build)
-	for err == nil && ed.More {
+	for err == nil && receipt.Result.More {
 		receipt, err = c.App.Write(ctx, c.Caller, Local, build)
 	}
+	c.Replayed = receipt.Replayed
 	if err != nil {
 		return Written{}, nil, err
 	}
 	decided := c.Await(ctx, &receipt)
-	if err := Rejected(ed.Intent, receipt.Outcome); err != nil {
+	if err := Rejected(receipt.Intent, receipt.Outcome); err != nil {
 		return Written{}, nil, err
 	}
-	out := Written{Written: Receipt(receipt), Created: ed.Created, TimedOut: c.Wait > 0 && !decided}
+	out := Written{Written: Receipt(receipt), Created: receipt.Result.Created, TimedOut: c.Wait > 0 && !decided}
 	for _, p := range ed.pasted {
 		out.Warnings = append(out.Warnings, p.Warning)
 		if access.Asks(c.Actor) {
 			c.App.alert(crm.KindNotice, c.Actor, p.Entity.Name, p.ID, codeSecret, p.Message)
 		}
 	}
+	var shown []Subject
 	err = c.ReadAt(ctx, Local, func(rd *Reader) error {
 		enc := Encoder{Reader: rd}
-		for _, sub := range ed.Shown {
-			rec, err := rd.Record(sub.Entity.ID, sub.ID)
+		for _, ref := range receipt.Result.Records {
+			sub := Subject{rd.Schema().EntityByID(ref.Entity), ref.ID} // no entity if the caller has lost access
+			shown = append(shown, sub)
+			rec, err := rd.Record(ref.Entity, ref.ID)
 			if err != nil {
 				return err
 			}
@@ -104,15 +110,17 @@ func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, erro
 				c.Version = rd.Token(rec).String()
 			}
 			text := []byte("null")
-			if rec != nil && !rec.Deleted {
+			if sub.Entity != nil && rec != nil && !rec.Deleted {
 				text = enc.Record(make([]byte, 0, 512), sub.Entity, rec)
 			}
 			out.Records = append(out.Records, text)
 		}
 		return nil
 	})
-	c.freshness.Node, c.freshness.Seq = receipt.Node, max(c.freshness.Seq, receipt.Seq)
-	return out, ed.Shown, err
+	if !receipt.Replayed { // else the edit may be another node's, and the mark covers it already
+		c.freshness.Node, c.freshness.Seq = receipt.Node, max(c.freshness.Seq, receipt.Seq)
+	}
+	return out, shown, err
 }
 
 // Plan fills in an edit without validating or committing it, for use cases that commit it in
@@ -129,6 +137,14 @@ func (c *Call) Plan(ctx context.Context, fill Filler) (ed Edit, err error) {
 // Commit is [App.Commit] for the caller.
 func (c *Call) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	return c.App.Commit(ctx, c.Caller, req)
+}
+
+// Replay is [App.Replay] for the caller. It sets c.Replayed if nothing is left to commit. A use case
+// that commits with [Call.Commit] must call it before it reads.
+func (c *Call) Replay(ctx context.Context) ([]crm.Receipt, error) {
+	earlier, err := c.App.Replay(ctx, c.Caller)
+	c.Replayed = complete(earlier)
+	return earlier, err
 }
 
 // Try is [App.Try] for the caller.

@@ -53,19 +53,13 @@ func (c Caller) RequestKey() *crm.RequestKey {
 	return &crm.RequestKey{ID: crm.KeyID(id), Fingerprint: [16]byte(c.Key.request)}
 }
 
-// WithoutKey returns the caller without its idempotency key, for edits that a retry must repeat.
-func (c Caller) WithoutKey() Caller {
-	c.Key = nil
-	return c
-}
-
 // KeyReused returns the error for an idempotency key that was first used for a different request.
 func KeyReused() error {
 	return &crm.Error{Code: crm.CodeKeyReused, Item: "Idempotency-Key", Message: "this key was used for a different request in the last 24 hours; use a new key for each request"}
 }
 
 // Replay returns the receipts of the edits that earlier attempts of the caller's request have
-// committed, oldest first; none if the caller has no key. [Complete] tells whether any is missing.
+// committed, oldest first; none if the caller has no key.
 //
 // A use case that plans its edits outside a [Builder] must call Replay before it reads. Its
 // Writes then continue after the earlier edits and are never replayed: if a concurrent attempt
@@ -87,15 +81,15 @@ func (a *App) Replay(ctx context.Context, c Caller) (earlier []crm.Receipt, err 
 		}
 		earlier = append(earlier, receipt)
 	}
-	if Complete(earlier) {
+	if complete(earlier) {
 		last := earlier[len(earlier)-1]
 		err = Rejected(last.Intent, last.Outcome)
 	}
 	return earlier, err
 }
 
-// Complete reports whether the receipts end with the last edit of their request.
-func Complete(receipts []crm.Receipt) bool {
+// complete reports whether the receipts end with the last edit of their request.
+func complete(receipts []crm.Receipt) bool {
 	return len(receipts) > 0 && !receipts[len(receipts)-1].Result.More
 }
 

@@ -50,7 +50,7 @@ func editEmergency(ctx context.Context, c *app.Call, verb string, op crm.Op) (ap
 		if err != nil {
 			return err
 		}
-		op.Entity, ed.Created = e.ID, op.Kind == crm.OpCreate
+		op.Entity, ed.Result.Created = e.ID, op.Kind == crm.OpCreate
 		ed.Show(e, op.Record)
 		return ed.Set(rd, "emergency."+verb, []crm.Op{op})
 	})

@@ -43,9 +43,12 @@ func Resume(ctx context.Context, c *app.Call, in Input[api.NodeOrder]) (out api.
 	if env.Master {
 		return change(ctx, c, in.Node, "resume", discovery.Change{Drain: new(false), Restart: new(time.Time), Forced: in.Body.Force})
 	}
-	_, n, seen, err := readNode(ctx, c, in.Node, app.Local)
-	if err != nil {
+	if _, err := c.Replay(ctx); err != nil {
 		return out, err
+	}
+	_, n, seen, err := readNode(ctx, c, in.Node, app.Local)
+	if err != nil || c.Replayed {
+		return serviceText(n), err
 	}
 	if n.Node != env.Self || !n.Drain.Given() {
 		return out, app.NotOffered("node resume", "a master")
@@ -63,9 +66,12 @@ func change(ctx context.Context, c *app.Call, node Node, verb string, change dis
 	if !c.App.Env().Master {
 		return out, app.NotOffered("node "+verb, "a master")
 	}
-	fleet, n, seen, err := readNode(ctx, c, node, crm.Demand{Level: crm.Leader})
-	if err != nil {
+	if _, err := c.Replay(ctx); err != nil {
 		return out, err
+	}
+	fleet, n, seen, err := readNode(ctx, c, node, crm.Demand{Level: crm.Leader})
+	if err != nil || c.Replayed {
+		return serviceText(n), err
 	}
 	op, err := change.Op(n.Record, seen)
 	if err != nil {

@@ -149,6 +149,10 @@ func Erase(ctx context.Context, c *app.Call, in api.Forgetting) (out api.Forgott
 	if !in.Preview && !c.App.Env().Master {
 		return out, app.NotOffered("erasure", "a master, which has all records")
 	}
+	earlier, err := c.Replay(ctx)
+	if err != nil || c.Replayed {
+		return api.Forgotten{Records: []api.Fate{}, Blocks: []api.Fate{}, Alike: []api.Somebody{}, Erasures: erasuresIn(c, earlier)}, err
+	}
 	var edits []crm.Request
 	err = c.Read(ctx, func(rd *app.Reader) (err error) {
 		out, edits, err = planErasure(rd, in)
@@ -160,12 +164,27 @@ func Erase(ctx context.Context, c *app.Call, in api.Forgetting) (out api.Forgott
 	if !in.Preview && len(edits) == 0 {
 		return out, &crm.Error{Code: crm.CodeGuard, Op: "erase", Item: out.Blocks[0].Entity + " " + out.Blocks[0].Title, Message: out.Blocks[0].Why + "; end that first, or say force with a reason. A preview lists all that is under way"}
 	}
-	for _, req := range edits {
+	out.Erasures = append(erasuresIn(c, earlier), out.Erasures...)
+	for i, req := range edits {
+		req.Result.More = i+1 < len(edits)
 		if _, err := c.Commit(ctx, req); err != nil {
 			return out, err
 		}
 	}
 	return out, nil
+}
+
+// erasuresIn returns the ids of the erasure records that edits created.
+func erasuresIn(c *app.Call, receipts []crm.Receipt) []string {
+	ids := []string{}
+	for _, receipt := range receipts {
+		for _, ref := range receipt.Result.Records {
+			if ref.Entity == crm.EntityErasure {
+				ids = append(ids, c.Disclose(ref.ID))
+			}
+		}
+	}
+	return ids
 }
 
 // planErasure returns no edits for a preview, or if something blocks the erasure.

@@ -121,6 +121,11 @@ func (fs Files) Attach(ctx context.Context, c *app.Call, in Input[api.AttachRequ
 	if most := cmp.Or(fs.MaxSize, DefaultMaxFile); in.Body.Size < 1 || in.Body.Size > most {
 		return Upload{}, &crm.Error{Code: crm.CodeTooLarge, Item: in.Body.Name, Message: fmt.Sprintf("a file has 1 to %d bytes here, and this one has %d: make it smaller, or keep it elsewhere and attach a note with its address", most, in.Body.Size)}
 	}
+	if earlier, err := c.Replay(ctx); err != nil {
+		return Upload{}, err
+	} else if c.Replayed {
+		return attachedBy(c, earlier[0]), nil
+	}
 	var partial crm.RecordID
 	ed, err := c.Plan(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
 		partial, err = fillAttach(rd, in, ed)
@@ -133,8 +138,17 @@ func (fs Files) Attach(ctx context.Context, c *app.Call, in Input[api.AttachRequ
 		out, err := stored(ctx, c, partial)
 		return Upload{Stored: out}, err
 	}
-	_, err = c.Commit(ctx, ed.Request)
-	return Upload{api.Stored{ID: c.Disclose(ed.Ops[len(ed.Ops)-1].Record)}, true}, err
+	receipt, err := c.Commit(ctx, ed.Request)
+	if err != nil {
+		return Upload{}, err
+	}
+	return attachedBy(c, receipt), nil
+}
+
+// attachedBy returns the upload that an edit of fillAttach began, whose last op creates the file.
+func attachedBy(c *app.Call, receipt crm.Receipt) Upload {
+	records := receipt.Result.Records
+	return Upload{api.Stored{ID: c.Disclose(records[len(records)-1].ID)}, true}
 }
 
 // fillAttach fills the edit that creates a file and deletes abandoned uploads. It returns the id

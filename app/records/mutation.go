@@ -62,8 +62,8 @@ func fillMutation(rd *app.Reader, m api.MutationText, ed *app.Edit) error {
 			return app.InParam(place("ops", i), err)
 		}
 		ed.Ops = append(ed.Ops, op)
-		ed.Created = ed.Created || op.Kind == crm.OpCreate
-		if !slices.Contains(ed.Shown, app.Subject{Entity: e, ID: op.Record}) {
+		ed.Result.Created = ed.Result.Created || op.Kind == crm.OpCreate
+		if !slices.Contains(ed.Result.Records, crm.RecordRef{Entity: e.ID, ID: op.Record}) {
 			ed.Show(e, op.Record)
 		}
 	}

@@ -99,8 +99,12 @@ const appliedPage = 500
 // ApplyRule recomputes a field for the next page of records, where its value is not what the rule
 // computes.
 func ApplyRule(ctx context.Context, c *app.Call, in api.ApplyRuleRequest) (out api.RuleApplied, err error) {
+	if _, err := c.Replay(ctx); err != nil {
+		return out, err
+	}
 	ed, err := c.Plan(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
-		ed.Intent = "rule.apply"
+		// A retry computes whatever is still stale, so no edit counts as the request's last.
+		ed.Intent, ed.Result.More = "rule.apply", true
 		ed.Ops, out, err = stale(rd, in.Name, in.Cursor)
 		return err
 	})

@@ -40,6 +40,12 @@ func Design(ctx context.Context, c *app.Call, in DesignInput) (api.Designed, err
 	if in.Body.Entities == nil {
 		return api.Designed{}, app.Invalid("entities", `want a list, as [{"name": "machine"}]`)
 	}
+	if _, err := c.Replay(ctx); err != nil {
+		return api.Designed{}, err
+	}
+	if c.Replayed {
+		in.Body = schemadiff.Design{} // nothing is left to change
+	}
 	for try := 1; ; try++ {
 		out, err := makeTrue(ctx, c, in.Body, in.DryRun)
 		if crm.CodeOf(err) != crm.CodeExists || try == planTries {
@@ -80,8 +86,8 @@ func makeTrue(ctx context.Context, c *app.Call, d schemadiff.Design, dry bool) (
 	if dry {
 		return out, nil
 	}
-	for _, ops := range p.Steps {
-		if _, err := c.Commit(ctx, crm.Request{Intent: "schema.design", Ops: ops}); err != nil {
+	for i, ops := range p.Steps {
+		if _, err := c.Commit(ctx, crm.Request{Intent: "schema.design", Ops: ops, Result: crm.Result{More: i+1 < len(p.Steps)}}); err != nil {
 			return out, err
 		}
 		if err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) error { out.Version = rd.Schema().Version; return nil }); err != nil {

@@ -185,7 +185,7 @@ func SaveView(ctx context.Context, c *app.Call, v api.View) (app.Written, error)
 				return err
 			}
 		}
-		ed.Intent, ed.Ops, ed.Created = "view.save", []crm.Op{fillView(v, e, op)}, i < 0
+		ed.Intent, ed.Ops, ed.Result.Created = "view.save", []crm.Op{fillView(v, e, op)}, i < 0
 		ed.Show(e, op.Record)
 		return nil
 	})

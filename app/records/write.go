@@ -43,7 +43,7 @@ func Create(ctx context.Context, c *app.Call, in CreateInput) (app.Written, erro
 				return err
 			}
 		}
-		ed.Intent, ed.Ops, ed.Created = e.Name+".create", []crm.Op{op}, true
+		ed.Intent, ed.Ops, ed.Result.Created = e.Name+".create", []crm.Op{op}, true
 		ed.Show(e, op.Record)
 		return nil
 	})

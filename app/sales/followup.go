@@ -35,7 +35,7 @@ func FollowUp(from, to string) func(context.Context, *app.Call, FollowUpInput) (
 			if err != nil {
 				return err
 			}
-			ed.More = next.More
+			ed.Result.More = next.More
 			ed.Show(next.Made.Entity, next.Made.ID)
 			ed.Show(rd.Schema().EntityByID(f.From.Entity), f.From.ID)
 			return ed.Set(rd, f.Verb(), next.Ops)

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/records"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
@@ -74,6 +75,9 @@ func (x *exchange) begin() error {
 	x.begun, x.status = true, cmp.Or(x.status, http.StatusOK)
 	if e := x.call.Emergency; e != nil {
 		x.Header().Set(headerEmergency, e.Value(crm.EmergencyRole).Str()+"; until="+e.Value(crm.EmergencyUntil).Time().Format(time.RFC3339))
+	}
+	if x.call.Replayed {
+		x.Header().Set(api.HeaderReplayed, "true")
 	}
 	x.nameSpan()
 	x.ResponseWriter.WriteHeader(x.status)

@@ -104,6 +104,9 @@ func (d document) operation(r *route) *huma.Operation {
 			op.Parameters = append(op.Parameters, &huma.Param{Ref: "#/components/parameters/" + name})
 		}
 	}
+	if r.has(idempotent) && api.TakesIdempotencyKey(r.method) {
+		shared("IdempotencyKey")
+	}
 	if r.has(waits) {
 		shared("Wait", "Timeout")
 	}
@@ -179,10 +182,11 @@ func content(media string, schema *huma.Schema) map[string]*huma.MediaType {
 }
 
 var sharedParams = map[string]*huma.Param{
-	"Wait":        {In: "query", Name: "wait", Description: "decided: respond when the masters have decided", Schema: &huma.Schema{Type: "string", Enum: []any{"decided"}}},
-	"Timeout":     {In: "query", Name: "timeout", Description: "How long to wait; 5s by default, at most 30s", Schema: text},
-	"Consistency": {In: "header", Name: api.HeaderConsistency, Description: "local, session, bounded;max=5s or leader", Schema: text},
-	"Session":     {In: "header", Name: api.HeaderSession, Description: "A mark that the state must include", Schema: text},
+	"Wait":           {In: "query", Name: "wait", Description: "decided: respond when the masters have decided", Schema: &huma.Schema{Type: "string", Enum: []any{"decided"}}},
+	"Timeout":        {In: "query", Name: "timeout", Description: "How long to wait; 5s by default, at most 30s", Schema: text},
+	"Consistency":    {In: "header", Name: api.HeaderConsistency, Description: "local, session, bounded;max=5s or leader", Schema: text},
+	"IdempotencyKey": {In: "header", Name: api.HeaderIdempotencyKey, Description: "A random string of up to 255 characters. For 24 hours, a retry with the same key returns the first outcome and changes nothing", Schema: text},
+	"Session":        {In: "header", Name: api.HeaderSession, Description: "A mark that the state must include", Schema: text},
 }
 
 var freshnessHeaders = map[string]*huma.Header{

@@ -43,6 +43,7 @@ const (
 	accepted                          // success is 202
 	slow                              // no read or write deadline
 	waits                             // takes wait and timeout; app.AuditEdit implies it
+	idempotent                        // its use case honors Idempotency-Key; app.AuditEdit implies it
 	hashes                            // hashes a password, which costs more
 	recentLogin                       // grants access or discloses keys, so a token alone is not enough
 	whileLocked                       // shows no customer data, so it is served while Config.Locked fails, and while drained
@@ -61,7 +62,7 @@ func op(pattern, id string, allow permission, audit app.AuditPolicy, h handler, 
 		r.options |= o
 	}
 	if audit == app.AuditEdit {
-		r.options |= waits
+		r.options |= waits | idempotent
 	}
 	return r
 }

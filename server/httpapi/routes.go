@@ -124,9 +124,9 @@ func (s *Server) accountRoutes() []route {
 		op("POST /api/v1/contact/{id}/token", "create_customer_token", admins, app.AuditAction, call(a.CreateToken("contact")), "Create a customer's token for this node", created),
 		op("DELETE /api/v1/contact/{id}/token", "revoke_customer_token", admins, app.AuditAction, call(a.RevokeToken("contact")), "Revoke a customer's token for this node"),
 		op("POST /api/v1/contact/{id}/invitation", "invite_customer", staff, app.AuditAction, call(a.InviteCustomer), "Invite a contact to the portal", created),
-		op("POST /api/v1/emergencies", "request_emergency", staff, app.AuditAction, call(accounts.RequestEmergency), "Request break-glass access: a role for at most an hour", created, waits),
-		op("POST /api/v1/emergencies/{id}/approve", "approve_emergency", staff, app.AuditAction, call(accounts.ApproveEmergency), "Approve another user's break-glass access", waits),
-		op("POST /api/v1/emergencies/{id}/end", "end_emergency", staff, app.AuditAction, call(accounts.EndEmergency), "End break-glass access early", waits),
+		op("POST /api/v1/emergencies", "request_emergency", staff, app.AuditAction, call(accounts.RequestEmergency), "Request break-glass access: a role for at most an hour", created, waits, idempotent),
+		op("POST /api/v1/emergencies/{id}/approve", "approve_emergency", staff, app.AuditAction, call(accounts.ApproveEmergency), "Approve another user's break-glass access", waits, idempotent),
+		op("POST /api/v1/emergencies/{id}/end", "end_emergency", staff, app.AuditAction, call(accounts.EndEmergency), "End break-glass access early", waits, idempotent),
 	)
 }
 
@@ -150,7 +150,7 @@ func (s *Server) privacyRoutes() []route {
 	return tagged("privacy",
 		op("GET /api/v1/person/find", "find_person", staff, app.AuditRead, read("search", privacy.Find), "Find the contacts and leads that may be a person"),
 		op("GET /api/v1/person/export", "export_person", staff, app.AuditExport, read("search", privacy.Export), "Export all data about a person", slow),
-		op("POST /api/v1/person/erase", "erase_person", staff, app.AuditAction, call(privacy.Erase), "Erase a person at every node, or preview that", slow),
+		op("POST /api/v1/person/erase", "erase_person", staff, app.AuditAction, call(privacy.Erase), "Erase a person at every node, or preview that", slow, idempotent),
 		op("GET /api/v1/person/receipt", "get_erasure_receipt", staff, app.AuditRead, read("point", privacy.Receipt(s.cfg.Sign)), "Get the signed receipt of an erasure"),
 		op("GET /api/v1/person/retention", "preview_retention", staff, app.AuditRead, read("search", privacy.PreviewRetention), "Preview what each retention rule would do now", slow),
 		op("GET /api/v1/audit", "list_audit", staff, app.AuditRead, read("list", privacy.ListAudit), "List this node's audit log, the newest first", whileDrained),

@@ -192,6 +192,9 @@ func (s *Server) serve(x *exchange) error {
 	if x.call.Demand, err = parseDemand(r.Header); err != nil {
 		return err
 	}
+	if x.call.Key, err = idempotencyKey(rt, r); err != nil {
+		return err
+	}
 	if site := r.Header.Get(api.HeaderSite); site != s.serving.own.Load().ClientSite() {
 		x.call.Site = site
 	}

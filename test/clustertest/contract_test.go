@@ -35,6 +35,9 @@ var contractCases = []struct {
 	{"document numbers do not collide", subject.numbersDoNotCollide},
 	{"signed_out never moves backwards", subject.signedOutIsMonotonic},
 	{"a mass update counts what is stored", subject.massUpdateCounts},
+	{"a retry is replayed", subject.retryIsReplayed},
+	{"concurrent retries commit once", subject.concurrentRetriesCommitOnce},
+	{"a key survives a crash", subject.keySurvivesACrash},
 }
 
 // TestContract runs the same cases against every kind of node.
