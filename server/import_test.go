@@ -26,9 +26,9 @@ var accountRows = api.ImportSpec{Entity: "account"}
 // importCSV runs an import until it is no longer active.
 func importCSV(t *testing.T, j *jobs.Jobs, spec api.ImportSpec, content string) api.Job {
 	t.Helper()
-	job, err := j.Upload(t.Context(), "file.csv", "test", strings.NewReader(content))
+	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "test"}, strings.NewReader(content))
 	must(t, err)
-	_, err = j.Start(t.Context(), job.ID, "test", spec, false)
+	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "test"}, spec, false)
 	must(t, err)
 	job, err = j.Get(t.Context(), job.ID, time.Minute)
 	must(t, err)
@@ -181,7 +181,7 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 		id   int
 		want api.ImportUndone
 	}{{contacts.ID, api.ImportUndone{Deleted: 2}}, {accounts.ID, api.ImportUndone{Deleted: 149, Restored: 1}}} {
-		_, err = j.Undo(c.id, "test")
+		_, err = j.Undo(c.id, app.Caller{Actor: "test"})
 		must(t, err)
 		if job := finished(t, j, c.id); job.State != api.JobUndone || *job.Undo != c.want {
 			t.Errorf("undo of job %d: %s %+v %+v, want %+v", c.id, job.State, *job.Undo, job.Left, c.want)
@@ -287,7 +287,7 @@ func TestImport_Online(t *testing.T) {
 		rows, want := numberedAccounts("I", 10)
 		job := importCSV(t, j, accountRows, rows)
 		wantJob(t, j, job, api.JobStopped, api.Counts{Created: 10, Pending: 10})
-		_, err := j.Resume(job.ID, "test")
+		_, err := j.Resume(job.ID, app.Caller{Actor: "test"})
 		must(t, err)
 		wantJob(t, j, finished(t, j, job.ID), api.JobDone, api.Counts{Created: 9, Failed: 1}, "4 already_exists")
 		want["I2"] = "Held I2"
@@ -299,7 +299,7 @@ func TestImport_Online(t *testing.T) {
 		must(t, err)
 		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
 		createAtHQ(t, master, "J0")
-		_, err = branch.jobs.Undo(job.ID, "test")
+		_, err = branch.jobs.Undo(job.ID, app.Caller{Actor: "test"})
 		must(t, err)
 		if job = finished(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndone{Restored: 1, Left: 1}) || len(job.Left) != 1 {
 			t.Errorf("%s %+v %+v", job.State, *job.Undo, job.Left)

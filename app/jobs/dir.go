@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -41,7 +42,8 @@ const stateVersion = 1
 type state struct {
 	Version int `json:"version"`
 	api.Job
-	Place place `json:"place"`
+	Place place     `json:"place"`
+	Keys  []usedKey `json:"idempotency_keys,omitempty"`
 }
 
 func asError(err error) (*crm.Error, bool) { return errors.AsType[*crm.Error](err) }
@@ -57,7 +59,7 @@ func (j *Jobs) save(w *work) error {
 		}
 		job.Found = &found
 	}
-	b, err := json.MarshalIndent(state{stateVersion, job, w.place}, "", "  ")
+	b, err := json.MarshalIndent(state{stateVersion, job, w.place, w.keys}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -131,12 +133,12 @@ func (j *Jobs) read(id int) (*work, error) {
 	if s.Version != stateVersion {
 		return nil, fmt.Errorf("version %d is not %d", s.Version, stateVersion)
 	}
-	return &work{Job: s.Job, place: s.Place}, nil
+	return &work{Job: s.Job, place: s.Place, keys: s.Keys}, nil
 }
 
 // Upload takes a file. It is refused if it holds no table, cards or calendar, is too large, or would
 // fill the disk on which the node keeps its records.
-func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api.Job, error) {
+func (j *Jobs) Upload(ctx context.Context, name string, c app.Caller, r io.Reader) (api.Job, error) {
 	name = name[strings.LastIndexAny(name, `/\`)+1:]
 	if name == "" || len(name) > 255 {
 		return api.Job{}, &crm.Error{Code: crm.CodeInvalid, Op: "upload", Item: "name", Message: "want the name of the file, such as customers.csv"}
@@ -146,11 +148,11 @@ func (j *Jobs) Upload(ctx context.Context, name, actor string, r io.Reader) (api
 	if err := importer.Judge(name, head); err != nil {
 		return api.Job{}, err
 	}
-	return j.create("upload", api.Job{State: api.JobUploaded, Actor: actor, File: api.JobFile{Name: name}}, func(job *api.Job) error { return j.take(ctx, job, body) })
+	return j.create("upload", c, api.Job{State: api.JobUploaded, Actor: c.Actor, File: api.JobFile{Name: name}}, func(job *api.Job) error { return j.take(ctx, job, body) })
 }
 
 // create gives a job its id and directory, has fill write its files, and adds it to the list.
-func (j *Jobs) create(op string, job api.Job, fill func(*api.Job) error) (api.Job, error) {
+func (j *Jobs) create(op string, c app.Caller, job api.Job, fill func(*api.Job) error) (api.Job, error) {
 	j.mu.Lock()
 	id := j.next
 	j.next++
@@ -167,18 +169,14 @@ func (j *Jobs) create(op string, job api.Job, fill func(*api.Job) error) (api.Jo
 	if err == nil {
 		err = fill(&w.Job)
 	}
+	var added api.Job
 	if err == nil {
-		err = j.save(w)
+		added, err = j.add(w, c)
 	}
-	if err != nil {
-		return api.Job{}, errors.Join(ofDisk(op, err), os.RemoveAll(j.path(id, "")))
+	if added.ID != id {
+		return added, errors.Join(ofDisk(op, err), os.RemoveAll(j.path(id, "")))
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.list = append(j.list, w)
-	sortByID(j.list)
-	j.nudge()
-	return cloneJob(&w.Job), nil
+	return added, nil
 }
 
 // spaceStep is after how many bytes of an upload the free space is looked at again.

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -91,9 +92,9 @@ func TestExport_ComesBackAsItWas(t *testing.T) {
 			file := from.export(c.entity, c.order)
 			to := newOffice(t)
 			j, _ := to.service(t.TempDir())
-			job, err := j.Upload(t.Context(), c.file, "ana", bytes.NewReader(file))
+			job, err := j.Upload(t.Context(), c.file, app.Caller{Actor: "ana"}, bytes.NewReader(file))
 			must(t, err)
-			job, err = j.Start(t.Context(), job.ID, "ana", api.ImportSpec{Entity: c.entity}, false)
+			job, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, api.ImportSpec{Entity: c.entity}, false)
 			must(t, err)
 			job = ended(t, j, job.ID)
 			if job.State != api.JobDone || job.Counts.Failed > 0 || job.Counts.Created < len(texts)*9/10 {

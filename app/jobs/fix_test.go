@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -22,7 +23,7 @@ func TestJobs_FixCells(t *testing.T) {
 	o := newOffice(t)
 	dir := t.TempDir()
 	j, stop := o.service(dir)
-	job, err := j.Upload(t.Context(), "file.csv", "ana", strings.NewReader(untidy))
+	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(untidy))
 	must(t, err)
 	found, rows, err := j.Preview(t.Context(), job.ID, tidy, 2)
 	must(t, err)
@@ -35,7 +36,7 @@ func TestJobs_FixCells(t *testing.T) {
 
 	try := func() []api.InvalidRow {
 		t.Helper()
-		_, err := j.Start(t.Context(), job.ID, "ana", tidy, true)
+		_, err := j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, tidy, true)
 		must(t, err)
 		ended(t, j, job.ID)
 		_, wrong, err := j.Wrong(job.ID, 0, 10)
@@ -58,7 +59,7 @@ func TestJobs_FixCells(t *testing.T) {
 	if n := len(o.accounts()); n != 0 {
 		t.Fatalf("%d accounts are there before the import", n)
 	}
-	_, err = j.Start(t.Context(), job.ID, "ana", tidy, false)
+	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, tidy, false)
 	must(t, err)
 	if job := ended(t, j, job.ID); job.Counts != (api.Counts{Created: 3}) {
 		t.Errorf("the import came to %+v", job)

@@ -60,6 +60,7 @@ type Jobs struct {
 type work struct {
 	api.Job
 	place
+	keys   []usedKey
 	plan   *importer.Plan          // nil: the file is to be read again
 	cancel context.CancelCauseFunc // nil: it does not run
 }
@@ -206,7 +207,10 @@ func (j *Jobs) survey(ctx context.Context, id int, spec api.ImportSpec, most int
 }
 
 // Start has the file of a job imported, or only looks what an import would do.
-func (j *Jobs) Start(ctx context.Context, id int, actor string, spec api.ImportSpec, dry bool) (api.Job, error) {
+func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportSpec, dry bool) (api.Job, error) {
+	if job, done, err := j.replay(c); done { // before the survey: a finished job has no file
+		return job, err
+	}
 	plan, err := j.Survey(ctx, id, spec)
 	if err == nil && !dry {
 		err = j.mayFill(plan)
@@ -214,12 +218,12 @@ func (j *Jobs) Start(ctx context.Context, id int, actor string, spec api.ImportS
 	if err != nil {
 		return api.Job{}, err
 	}
-	return j.turn(id, func(w *work) error {
+	return j.turn(id, c, func(w *work) error {
 		if w.State != api.JobUploaded && !(w.DryRun && w.State == api.JobDone) {
 			return misfit(w, "the file was imported already; `tradepost job resume` continues what was stopped")
 		}
 		w.place, w.Counts, w.Reasons, w.First, w.Failed, w.Error = place{}, api.Counts{}, nil, nil, false, nil
-		w.Actor, w.Spec, w.DryRun, w.plan, w.Found = actor, spec, dry, plan, &plan.FileProfile
+		w.Actor, w.Spec, w.DryRun, w.plan, w.Found = c.Actor, spec, dry, plan, &plan.FileProfile
 		w.State = api.JobWaiting
 		return nil
 	})
@@ -239,12 +243,12 @@ func (j *Jobs) mayFill(plan *importer.Plan) error {
 }
 
 // Resume continues a job that was stopped. From here on its edits are the actor's.
-func (j *Jobs) Resume(id int, actor string) (api.Job, error) {
-	return j.turn(id, func(w *work) error {
+func (j *Jobs) Resume(id int, c app.Caller) (api.Job, error) {
+	return j.turn(id, c, func(w *work) error {
 		if w.State != api.JobStopped {
 			return misfit(w, "only a job that was stopped can be continued; this one is %s", w.State)
 		}
-		w.State, w.Error, w.Actor = api.JobWaiting, nil, actor
+		w.State, w.Error, w.Actor = api.JobWaiting, nil, c.Actor
 		if w.Undo != nil {
 			w.State = api.JobUndoing
 		}
@@ -253,8 +257,8 @@ func (j *Jobs) Resume(id int, actor string) (api.Job, error) {
 }
 
 // Undo reverts an import. A mass update is reverted by a job of its own: see [Jobs.StartMass].
-func (j *Jobs) Undo(id int, actor string) (api.Job, error) {
-	return j.turn(id, func(w *work) error {
+func (j *Jobs) Undo(id int, c app.Caller) (api.Job, error) {
+	return j.turn(id, c, func(w *work) error {
 		if w.Mass != nil {
 			return misfit(w, "this job is not an import; undo a mass update with `tradepost mass undo %s`", cmp.Or(w.Mass.MassUpdate, "ID"))
 		}
@@ -264,7 +268,7 @@ func (j *Jobs) Undo(id int, actor string) (api.Job, error) {
 		if w.Undo == nil {
 			w.Undo = &api.ImportUndone{}
 		}
-		w.State, w.Error, w.Actor, w.Counts.Pending = api.JobUndoing, nil, actor, 0
+		w.State, w.Error, w.Actor, w.Counts.Pending = api.JobUndoing, nil, c.Actor, 0
 		return nil
 	})
 }
@@ -292,9 +296,12 @@ func (j *Jobs) Cancel(id int) (api.Job, error) {
 }
 
 // turn edits a job durably, and has it done.
-func (j *Jobs) turn(id int, edit func(*work) error) (api.Job, error) {
+func (j *Jobs) turn(id int, c app.Caller, edit func(*work) error) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if job, done, err := j.replayLocked(c); done {
+		return job, err
+	}
 	w, err := j.find(id)
 	if err != nil {
 		return api.Job{}, err
@@ -304,6 +311,7 @@ func (j *Jobs) turn(id int, edit func(*work) error) (api.Job, error) {
 		return api.Job{}, err
 	}
 	w.Changed = j.cfg.Now().UTC()
+	j.remember(w, c)
 	if err := j.save(w); err != nil {
 		*w = was
 		return api.Job{}, err

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -36,9 +37,9 @@ func ended(tb testing.TB, j *Jobs, id int) api.Job {
 // begin uploads a file and has it imported.
 func begin(tb testing.TB, j *Jobs, content string, spec api.ImportSpec) int {
 	tb.Helper()
-	job, err := j.Upload(tb.Context(), "file.csv", "ana", strings.NewReader(content))
+	job, err := j.Upload(tb.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(content))
 	must(tb, err)
-	job, err = j.Start(tb.Context(), job.ID, "ana", spec, false)
+	job, err = j.Start(tb.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false)
 	must(tb, err)
 	return job.ID
 }
@@ -111,7 +112,7 @@ func TestJobs_Undo(t *testing.T) {
 	}})
 	linked := begin(t, j, "external_id,last_name,account\n1,Berg,E\n", api.ImportSpec{Entity: "contact"})
 	ended(t, j, linked)
-	_, err := j.Undo(id, "ana")
+	_, err := j.Undo(id, app.Caller{Actor: "ana"})
 	must(t, err)
 	got := ended(t, j, id)
 	if want := (api.ImportUndone{Deleted: 1, Restored: 2, Left: 3}); got.State != api.JobUndone || *got.Undo != want {
@@ -128,7 +129,7 @@ func TestJobs_Undo(t *testing.T) {
 	if now["Cog"] != nil || now["Dock"] == nil || now["Ember"] == nil || !now["Acme"].Value(phone).Equal(before["Acme"].Value(phone)) || now["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
 		t.Errorf("%v", now)
 	}
-	if _, err := j.Undo(id, "ana"); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := j.Undo(id, app.Caller{Actor: "ana"}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("undone twice: %v", err)
 	}
 }
@@ -162,7 +163,7 @@ func TestJobs_UndoLeavesWhatItsActorEntered(t *testing.T) {
 	}})
 	id := begin(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,\nC,Cog,\n", accounts)
 	ended(t, j, id)
-	_, err := j.Undo(id, "ana")
+	_, err := j.Undo(id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := ended(t, j, id); *got.Undo != (api.ImportUndone{Deleted: 1, Left: 2}) {
 		t.Errorf("%+v %+v", *got.Undo, got.Left)
@@ -210,7 +211,7 @@ func TestJobs_CancelAndResume(t *testing.T) {
 	if got.State != api.JobStopped || got.Error != nil || got.Counts.Created == 0 || got.Counts.Created == 5000 {
 		t.Fatalf("cancelled: %s %v %+v", got.State, got.Error, got.Counts)
 	}
-	_, err = j.Resume(id, "ana")
+	_, err = j.Resume(id, app.Caller{Actor: "ana"})
 	must(t, err)
 	if got := ended(t, j, id); got.State != api.JobDone || got.Counts != (api.Counts{Created: 5000}) {
 		t.Errorf("resumed: %s %v %+v", got.State, got.Error, got.Counts)
@@ -243,7 +244,7 @@ func TestJobs_UndoGoesOn(t *testing.T) {
 			}
 			return errors.New("killed")
 		}
-		_, err := j.Undo(id, "ana")
+		_, err := j.Undo(id, app.Caller{Actor: "ana"})
 		must(t, err)
 		if got := ended(t, j, id); got.State != api.JobStopped {
 			t.Fatalf("%+v", got)
@@ -253,7 +254,7 @@ func TestJobs_UndoGoesOn(t *testing.T) {
 			stop()
 			j, _ = o.service(left)
 		} else {
-			_, err = j.Resume(id, "ana")
+			_, err = j.Resume(id, app.Caller{Actor: "ana"})
 			must(t, err)
 		}
 		if got := ended(t, j, id); got.State != api.JobUndone || *got.Undo != (api.ImportUndone{Deleted: 498, Restored: 1, Left: 1}) || len(got.Left) != 1 {
@@ -292,7 +293,7 @@ func TestJobs_Purge(t *testing.T) {
 		if bytes.Contains(b, []byte("11 11 11 11")) || !bytes.Contains(b, []byte("22 22 22 22")) {
 			t.Errorf("the file of edits has %q", b)
 		}
-		_, err := j.Undo(id, "ana")
+		_, err := j.Undo(id, app.Caller{Actor: "ana"})
 		must(t, err)
 		if got := ended(t, j, id); *got.Undo != (api.ImportUndone{Deleted: 1, Restored: 1}) {
 			t.Errorf("%+v", *got.Undo)
@@ -346,12 +347,12 @@ func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
 	d.hears.Store(true)
 	j, _ := o.service(t.TempDir())
 	j.use(d)
-	job, err := j.Upload(t.Context(), "a.csv", "ana", strings.NewReader("external_id,name\nA,Acme\n"))
+	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\nA,Acme\n"))
 	must(t, err)
 	plan, err := j.Survey(t.Context(), job.ID, accounts)
 	must(t, err)
 	d.hears.Store(false)
-	_, err = j.turn(job.ID, func(w *work) error {
+	_, err = j.turn(job.ID, app.Caller{}, func(w *work) error {
 		w.State, w.Spec, w.plan = api.JobWaiting, accounts, plan
 		return nil
 	})
@@ -372,7 +373,7 @@ func TestImport_LongRows(t *testing.T) {
 	o := newOffice(t)
 	j, _ := o.service(t.TempDir())
 	for name, row := range map[string]string{"long": "A," + strings.Repeat("x", 900<<10) + "\n", "wide": "A" + strings.Repeat(",", 300<<10) + "\n"} {
-		job, err := j.Upload(t.Context(), name+".csv", "ana", strings.NewReader("external_id,name\n"+strings.Repeat(row, 30)))
+		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+strings.Repeat(row, 30)))
 		must(t, err)
 		plan, err := j.Survey(t.Context(), job.ID, accounts)
 		must(t, err)
@@ -399,11 +400,11 @@ func TestJobs_UploadsAreBounded(t *testing.T) {
 	dir := t.TempDir()
 	j, _ := o.service(dir)
 	j.cfg.MaxFile = 10
-	if _, err := j.Upload(t.Context(), "a.csv", "ana", strings.NewReader("name\nAcme AS\n")); crm.CodeOf(err) != crm.CodeTooLarge {
+	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\nAcme AS\n")); crm.CodeOf(err) != crm.CodeTooLarge {
 		t.Errorf("a large file: %v", err)
 	}
 	j.cfg.MinFree = 1 << 60
-	if _, err := j.Upload(t.Context(), "a.csv", "ana", strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
+	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
 		t.Errorf("a full disk: %v", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -492,10 +493,10 @@ func TestJobs_WithoutKeys(t *testing.T) {
 	missing := error(&crm.Error{Code: "keys_missing", Message: "no keys"})
 	o.sealing = func() error { return missing }
 	j, _ := o.service(t.TempDir())
-	job, err := j.Upload(t.Context(), "file.csv", "ana", strings.NewReader("name,vat\nAcme,PT500000000\n"))
+	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader("name,vat\nAcme,PT500000000\n"))
 	must(t, err)
 	spec := api.ImportSpec{Entity: "account", Map: []string{"vat=tax_id"}}
-	if _, err = j.Start(t.Context(), job.ID, "ana", spec, false); crm.CodeOf(err) != "keys_missing" || !strings.Contains(err.Error(), "tax_id") {
+	if _, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false); crm.CodeOf(err) != "keys_missing" || !strings.Contains(err.Error(), "tax_id") {
 		t.Errorf("an import without keys: %v", err)
 	}
 	missing = nil
@@ -504,7 +505,7 @@ func TestJobs_WithoutKeys(t *testing.T) {
 	}
 	missing = errors.New("no keys")
 	spec.Map = []string{"vat="}
-	_, err = j.Start(t.Context(), job.ID, "ana", spec, false)
+	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false)
 	must(t, err)
 	if job = ended(t, j, job.ID); job.State != api.JobDone || job.Counts.Created != 1 {
 		t.Errorf("without the column: %+v", job)

@@ -25,6 +25,9 @@ import (
 // caller has not signed in recently. An undo is refused with crm.CodeConflict while this node is still
 // running that mass update. After an error there is no job.
 func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) (api.Job, error) {
+	if first, done, err := j.replay(c); done {
+		return first, err
+	}
 	for _, job := range j.List() {
 		// The undo would miss the records that the job changes after this.
 		if req.Verb == api.MassUndo && job.Mass != nil && job.State.Active() && strings.EqualFold(job.Mass.MassUpdate, req.ID) {
@@ -51,7 +54,7 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	if about.Matched > 0 || req.Verb == api.MassUndo {
 		about.MassUpdate = plan.ID.String()
 	}
-	return j.create("start mass update", api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: about}, func(job *api.Job) error { return j.savePlan(job.ID, plan) })
+	return j.create("start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: about}, func(job *api.Job) error { return j.savePlan(job.ID, plan) })
 }
 
 // savePlan does not encrypt the file: a plan has no value of an encrypted field, and a branch that

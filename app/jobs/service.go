@@ -75,7 +75,7 @@ type UploadInput struct {
 
 // Upload stores a file and returns its job, which is not started.
 func (s Service) Upload(ctx context.Context, c *app.Call, in UploadInput) (api.Job, error) {
-	return s.Jobs.Upload(ctx, in.Name, c.Actor, in.Body)
+	return s.Jobs.Upload(ctx, in.Name, c.Caller, in.Body)
 }
 
 // GetInput is the input of Get.
@@ -170,7 +170,7 @@ func (s Service) Start(ctx context.Context, c *app.Call, in Input[api.ImportRequ
 	if err := s.authorizeEdits(ctx, c, in.ID); err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Start(ctx, in.Job, c.Actor, in.Body.ImportSpec, in.Body.DryRun)
+	return s.Jobs.Start(ctx, in.Job, c.Caller, in.Body.ImportSpec, in.Body.DryRun)
 }
 
 // PreviewMass returns what a mass update would do, and changes nothing.
@@ -209,7 +209,7 @@ func (s Service) Resume(ctx context.Context, c *app.Call, in ID) (api.Job, error
 	if err := s.authorizeEdits(ctx, c, in); err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Resume(in.Job, c.Actor)
+	return s.Jobs.Resume(in.Job, c.Caller)
 }
 
 // Undo reverts what a job did.
@@ -217,7 +217,7 @@ func (s Service) Undo(ctx context.Context, c *app.Call, in ID) (api.Job, error) 
 	if err := s.authorizeEdits(ctx, c, in); err != nil {
 		return api.Job{}, err
 	}
-	return s.Jobs.Undo(in.Job, c.Actor)
+	return s.Jobs.Undo(in.Job, c.Caller)
 }
 
 // FailedRows writes the rows that failed as CSV, with the reasons.

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
@@ -32,7 +33,7 @@ func TestJobs_AreWitnessed(t *testing.T) {
 	if got := ended(t, j, id); got.Counts.Created != 2 {
 		t.Fatalf("%+v", got)
 	}
-	_, err = j.Undo(id, "ana")
+	_, err = j.Undo(id, app.Caller{Actor: "ana"})
 	must(t, err)
 	ended(t, j, id)
 	must(t, log.Close())
