@@ -19,12 +19,18 @@ import (
 // A Client speaks to the API of one node. Its errors are [*crm.Error] with the
 // code, item and message that the node gave, or code unavailable if the node
 // could not be reached.
+//
+// Every POST, PATCH and DELETE carries an idempotency key. If the response to an edit or to the
+// start of a job is lost, the client retries up to three times at the same node with the same key,
+// and then fails with [api.CodeOutcomeUnknown].
 type Client struct {
 	BaseURL string       // as http://localhost:8400
 	Token   string       // bearer token; "" sends none
 	HTTP    *http.Client // nil: http.DefaultClient
 
 	Failover *Failover // nil: no other node is asked
+
+	key string // see WithIdempotencyKey
 }
 
 // maxAnswer bounds an answer, in bytes.
@@ -35,8 +41,10 @@ type request struct {
 	method, path string
 	query        url.Values
 	header       http.Header
-	body         any  // nil: none; an io.Reader is sent as it is, all else as JSON
-	anywhere     bool // every node that holds the records can answer it
+	body         any    // nil: none; an io.Reader is sent as it is, all else as JSON
+	anywhere     bool   // every node that holds the records can answer it
+	idempotent   bool   // the route honors the idempotency key, so a retry at the same node is safe
+	key          string // the Idempotency-Key header; set by open
 }
 
 // path joins the parts to a path, each escaped.
@@ -69,9 +77,21 @@ func (c *Client) do(ctx context.Context, q request, out any) (http.Header, error
 
 // open sends q and returns the answer with its body open, or the error it tells of.
 func (c *Client) open(ctx context.Context, q request) (*http.Response, error) {
-	if c.Failover != nil && q.anywhere {
-		return c.Failover.open(ctx, c, q)
+	if api.TakesIdempotencyKey(q.method) {
+		q.key = c.idempotencyKey()
 	}
+	switch {
+	case c.Failover != nil && q.anywhere:
+		return c.Failover.open(ctx, c, q)
+	case q.idempotent:
+		resp, _, err := c.write(ctx, q)
+		return resp, err
+	}
+	return c.send(ctx, q)
+}
+
+// send is open without failover and retries.
+func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 	r, err := c.request(ctx, q)
 	if err != nil {
 		return nil, err
@@ -114,6 +134,9 @@ func (c *Client) request(ctx context.Context, q request) (*http.Request, error) 
 	}
 	for name, values := range q.header {
 		r.Header[name] = values
+	}
+	if q.key != "" {
+		setIdempotencyKey(r.Header, q.key)
 	}
 	if body != nil {
 		r.Header.Set("Content-Type", media)

@@ -33,6 +33,6 @@ func (c *Client) Restart(ctx context.Context, n crm.NodeID, force bool) (api.Ser
 }
 
 func (c *Client) tellNode(ctx context.Context, n crm.NodeID, verb string, body api.NodeChange) (out api.ServiceText, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("nodes", strconv.FormatUint(uint64(n), 10), verb), body: body}, &out)
+	_, err = c.do(ctx, request{method: "POST", idempotent: true, path: path("nodes", strconv.FormatUint(uint64(n), 10), verb), body: body}, &out)
 	return out, err
 }

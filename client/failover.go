@@ -1,16 +1,12 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"io"
 	"maps"
 	"net/http"
-	"net/http/httptrace"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -30,8 +26,9 @@ const (
 // discovery service names them. What is about one node, such as its status, jobs, files and stream
 // of changes, stays at BaseURL.
 //
-// A read is repeated anywhere. A write is repeated only if it cannot have been taken; one that was
-// sent and not answered ends with [CodeOutcomeUnknown]. The client changes nodes only when the new
+// A read is repeated anywhere. A write goes to another node only if it cannot have been taken; one
+// that was sent and not answered is retried at the same node, and may end with
+// [api.CodeOutcomeUnknown]. The client changes nodes only when the new
 // one shows what it has seen and written at the old, or the old does not answer.
 //
 // The zero value is ready. It belongs to one Client, which any goroutine may use.
@@ -139,7 +136,7 @@ func (t *trip) send(ctx context.Context, url string) (resp *http.Response, again
 		resp, err = t.at(url).open(ctx, q)
 		again = passes(err)
 	} else {
-		resp, again, err = t.at(url).writeOnce(ctx, q)
+		resp, again, err = t.at(url).write(ctx, q)
 	}
 	if err == nil && t.book.served(url, resp.Header) && t.Moved != nil {
 		t.Moved(url)
@@ -154,27 +151,6 @@ func sentElsewhere(err error) bool {
 	return err != nil && (crm.CodeOf(err) == api.CodeNotServing || crm.CodeOf(err) == api.CodeRestarting)
 }
 
-// writeOnce sends a write and reads its answer whole. untaken: it has certainly had no effect.
-func (c *Client) writeOnce(ctx context.Context, q request) (resp *http.Response, untaken bool, err error) {
-	var unconnected atomic.Bool
-	resp, err = c.open(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { unconnected.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { unconnected.Store(false) },
-	}), q)
-	if err == nil {
-		defer resp.Body.Close()
-		var body []byte
-		if body, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer)); err == nil {
-			resp.Body = io.NopCloser(bytes.NewReader(body))
-			return resp, false, nil
-		}
-	} else if e := detailsOf(err); unconnected.Load() || e.Code != crm.CodeUnavailable || e.Item != c.BaseURL {
-		return nil, unconnected.Load() || sentElsewhere(err), err
-	}
-	return nil, false, &crm.Error{Code: api.CodeOutcomeUnknown, Op: q.method + " " + q.path, Item: c.BaseURL,
-		Message: "the edit was sent and not answered: look at this node whether it is there before you make it again"}
-}
-
 // probe returns nil if the node serves this client and shows what the client has seen elsewhere.
 // So no write is the first thing that is sent to a node of which nothing is known.
 func (t *trip) probe(ctx context.Context, url string) error {
@@ -187,8 +163,8 @@ func (t *trip) probe(ctx context.Context, url string) error {
 	}
 	d, _, err := t.ask(ctx, url, t.book.demand(url), 0)
 	switch {
-	case err != nil && url == t.client.BaseURL && (crm.CodeOf(err) == crm.CodeUnknownEntity || crm.CodeOf(err) == crm.CodeForbidden):
-		// an earlier release has no discovery, and customers are told of no nodes
+	case err != nil && url == t.client.BaseURL && crm.CodeOf(err) == crm.CodeForbidden:
+		// customers may not use discovery
 	case err != nil:
 		return err
 	case d.Refuses != "":

@@ -26,7 +26,7 @@ func (c *Client) Files(ctx context.Context, entity, id string) ([]api.FileText, 
 // Attach gives a record a file. Who calls it again after a break goes on where that was, for a day.
 func (c *Client) Attach(ctx context.Context, entity, id string, head FileHead, content io.ReadSeeker) (out api.Stored, err error) {
 	c = c.patient()
-	if _, err = c.do(ctx, request{method: "POST", path: path(entity, id, "files"), body: head}, &out); err != nil {
+	if _, err = c.do(ctx, request{method: "POST", idempotent: true, path: path(entity, id, "files"), body: head}, &out); err != nil {
 		return out, err
 	}
 	for !out.Done {

@@ -54,12 +54,12 @@ func (c *Client) Import(ctx context.Context, id int, spec api.ImportSpec, dry bo
 		api.ImportSpec
 		DryRun bool `json:"dry_run"`
 	}{spec, dry}
-	return c.patient().job(ctx, request{method: "POST", path: path("jobs", strconv.Itoa(id), "start"), body: body})
+	return c.patient().job(ctx, request{method: "POST", idempotent: true, path: path("jobs", strconv.Itoa(id), "start"), body: body})
 }
 
 // TurnJob has a job do what the action says: cancel, resume or undo.
 func (c *Client) TurnJob(ctx context.Context, id int, action string) (api.Job, error) {
-	return c.job(ctx, request{method: "POST", path: path("jobs", strconv.Itoa(id), action)})
+	return c.job(ctx, request{method: "POST", idempotent: action != "cancel", path: path("jobs", strconv.Itoa(id), action)})
 }
 
 // RemoveJob forgets a job that does not run.

@@ -117,7 +117,7 @@ func (c *Client) Design(ctx context.Context, d schemadiff.Design, dryRun bool) (
 		q.Set("dry_run", "true")
 	}
 	var out api.Designed
-	_, err := c.do(ctx, request{method: "POST", path: path("schema"), query: q, body: d}, &out)
+	_, err := c.do(ctx, request{method: "POST", idempotent: true, path: path("schema"), query: q, body: d}, &out)
 	return out, err
 }
 

@@ -24,7 +24,7 @@ func (c *Client) ExportPerson(ctx context.Context, of []string) (out privacy.Exp
 
 // ErasePerson erases a person, or says what that would do.
 func (c *Client) ErasePerson(ctx context.Context, ask api.Forgetting) (out api.Forgotten, err error) {
-	_, err = c.do(ctx, request{method: "POST", path: path("person", "erase"), body: ask}, &out)
+	_, err = c.do(ctx, request{method: "POST", idempotent: true, path: path("person", "erase"), body: ask}, &out)
 	return out, err
 }
 

@@ -160,7 +160,7 @@ func seen(token string) http.Header {
 
 func (c *Client) edit(ctx context.Context, q request) (Edited, error) {
 	var out Edited
-	q.anywhere = true
+	q.anywhere, q.idempotent = true, true
 	h, err := c.do(ctx, q, &out.Written)
 	if err != nil {
 		return out, err
@@ -212,7 +212,7 @@ func mutationBody(m api.MutationText) any {
 
 func (c *Client) mutated(ctx context.Context, q request) (Mutated, error) {
 	var out Mutated
-	q.anywhere = true
+	q.anywhere, q.idempotent = true, true
 	h, err := c.do(ctx, q, &out.Written)
 	if err != nil {
 		return out, err

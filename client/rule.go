@@ -10,7 +10,7 @@ import (
 // theirs should be; cursor is "" first, and then the Next of the call before.
 func (c *Client) ApplyRule(ctx context.Context, name, cursor string) (api.RuleApplied, error) {
 	var out api.RuleApplied
-	_, err := c.do(ctx, request{method: "POST", path: path("rules", "apply"), body: map[string]string{"name": name, "cursor": cursor}}, &out)
+	_, err := c.do(ctx, request{method: "POST", idempotent: true, path: path("rules", "apply"), body: map[string]string{"name": name, "cursor": cursor}}, &out)
 	return out, err
 }
 

@@ -44,6 +44,7 @@ func TestDiscovery(t *testing.T) {
 	t.Run("Shift", p.shift)
 	t.Run("Drain", p.drain)
 	t.Run("LostAnswer", p.lostAnswer)
+	t.Run("RetriedWrite", p.retriedWrite)
 	t.Run("LyingNode", p.lyingNode)
 	t.Run("HomeIsDown", p.homeIsDown)
 	t.Run("RestartRefused", p.restartRefused)
