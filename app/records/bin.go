@@ -91,10 +91,10 @@ func (b binFilter) holds(rec *crm.Record) (ok bool, err error) {
 	case e == nil, rec.Erased(), b.only == nil && e.System, b.only != nil && b.only.ID != e.ID, b.by != "" && rec.Stamp.Actor != b.by:
 		return false, nil
 	}
-	if ok, err = app.Matches(b.rd, b.where, rec); !ok {
+	if ok, err = app.Matches(b.rd.Reader, b.where, rec); !ok {
 		return false, err
 	}
-	along, err := app.DeletedWithParent(b.rd, e, rec)
+	along, err := app.DeletedWithParent(b.rd.Reader, e, rec)
 	return !along, err
 }
 

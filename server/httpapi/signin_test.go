@@ -496,7 +496,7 @@ func TestSignIn_StepUpOfRights(t *testing.T) {
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, raise, 200, "manager")
 	d.pass(app.RecentLogin)
 	v.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"title":"Director"}`, 200, "Director")
-	work, err := jobs.Open(jobs.Config{Dir: t.TempDir(), Node: d.desk, Now: d.clock, Logger: slog.New(slog.DiscardHandler), Replace: func(string, []byte) error { return nil }})
+	work, err := jobs.Open(jobs.Config{Dir: t.TempDir(), App: d.server.cfg.App, Now: d.clock, Logger: slog.New(slog.DiscardHandler), Replace: func(string, []byte) error { return nil }})
 	must(t, err)
 	d.restart(func(c *setup) { c.Jobs = work })
 	for _, try := range [][3]string{
