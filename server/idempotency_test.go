@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -119,6 +120,12 @@ func keyUseCases(t *testing.T, n *running) {
 		return stored, err
 	})
 
+	twice(t, n, "schema", func(c *client.Client) (any, error) {
+		var out api.Designed
+		err := c.Do(ctx, "POST", "/api/v1/schema", json.RawMessage(`{"entities":[{"name":"machine"}]}`), &out)
+		return out.Version, err
+	})
+
 	create("account", api.Fields{"name": "Undone"})
 	twice(t, n, "undo", func(c *client.Client) (any, error) {
 		done, err := c.Undo(ctx, api.UndoText{}, 0)
@@ -146,7 +153,7 @@ func keyUseCases(t *testing.T, n *running) {
 		create("quote_line", api.Fields{"quote": quote, "line_number": i + 1, "description": strings.Repeat("net ", 1000), "quantity": "1", "unit_price": "1 EUR"})
 	}
 	twice(t, n, "order", func(c *client.Client) (any, error) { return itemIDs(c.Order(ctx, quote, api.FollowUpText{}, 0)) })
-	if earlier, err := n.app.Replay(ctx, keyedCaller(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")); len(earlier) < 2 || !app.Complete(earlier) {
+	if earlier, err := n.app.Replay(ctx, keyedCaller(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")); len(earlier) < 2 || earlier[len(earlier)-1].Result.More {
 		t.Errorf("the order was made by %d edits: %v", len(earlier), err)
 	}
 }
@@ -193,7 +200,7 @@ func keySeveralEdits(t *testing.T, n *running) {
 	_, err := createAccount(t, n, keyedCaller(t, "one", "parts"), true, fields) // the first attempt ends here
 	must(t, err)
 	overtaken := keyedCaller(t, "one", "parts")
-	if earlier, err := n.app.Replay(t.Context(), overtaken); len(earlier) != 1 || app.Complete(earlier) || err != nil {
+	if earlier, err := n.app.Replay(t.Context(), overtaken); len(earlier) != 1 || !earlier[0].Result.More || err != nil {
 		t.Errorf("after one of two edits: %+v, %v", earlier, err)
 	}
 	retry := keyedCaller(t, "one", "parts")

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { gap } from "./changes";
 import { gistOf } from "./gist";
 import { guestOf } from "./guest";
+import { attempt } from "./idempotency";
 import { prove, serves, unattended } from "./session";
 import type { Page } from "./types";
 
@@ -46,13 +47,16 @@ export async function ask<T>(
   } = {},
 ): Promise<T> {
   const bytes = options.body instanceof Blob; // of a file; all else is JSON
+  const url = address(path, options.params);
+  const sent = attempt(method, url, options.seen, options.body);
   let answer: Response;
   let text: string;
   try {
-    answer = await fetch(address(path, options.params), {
+    answer = await fetch(url, {
       method,
       credentials: "same-origin",
       headers: {
+        ...sent.headers,
         ...(options.body === undefined
           ? {}
           : { "Content-Type": bytes ? "application/octet-stream" : "application/json" }),
@@ -68,6 +72,7 @@ export async function ask<T>(
     if (options.signal?.aborted) throw error;
     throw new Problem(0, "unreachable", "The node does not answer.");
   }
+  sent.answered(answer.status, answer.headers);
   if (answer.status === 204) return undefined as T;
   if (answer.ok) {
     serves();

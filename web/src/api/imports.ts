@@ -1,6 +1,7 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { ask, get, Problem } from "./client";
 import { queries } from "./hooks";
+import { attempt } from "./idempotency";
 import { prove } from "./session";
 
 export type JobState = "uploaded" | "waiting" | "running" | "pending" | "stopped" | "done" | "undoing" | "undone";
@@ -108,9 +109,11 @@ export async function upload(
   tell: (part: number) => void,
   signal: AbortSignal,
 ): Promise<Job> {
+  const sent = attempt("POST", "jobs", name, file.size);
   const answer = await new Promise<{ status: number; text: string }>((resolve, reject) => {
     const request = new XMLHttpRequest();
     request.open("POST", `/api/v1/jobs?${new URLSearchParams({ name })}`);
+    for (const [header, value] of Object.entries(sent.headers)) request.setRequestHeader(header, value);
     request.upload.onprogress = (e) => tell(e.total > 0 ? e.loaded / e.total : 0);
     request.onload = () => resolve({ status: request.status, text: request.responseText });
     request.onerror = () => reject(new Problem(0, "unreachable", "The node does not answer."));
@@ -118,6 +121,7 @@ export async function upload(
     signal.addEventListener("abort", () => request.abort());
     request.send(file);
   });
+  sent.answered(answer.status);
   if (answer.status === 401 && (await prove("ended"))) return upload(file, name, tell, signal);
   const said = JSON.parse(answer.text);
   if (answer.status >= 400) throw new Problem(answer.status, said.code, said.detail, said.item);

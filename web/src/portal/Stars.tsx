@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Stack, Text, Textarea } from "@mantine/core";
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { ask, changed, type Fault, type Items, listing, plain, useAsk } from "./ask";
 import type { Me } from "./who";
 
@@ -11,6 +11,7 @@ export function Stars({ me, about, id }: { me: Me; about: "order" | "case"; id: 
   const [comment, setComment] = useState("");
   const [busy, setBusy] = useState(false);
   const [fault, setFault] = useState<Fault>();
+  const givenAt = useRef(""); // a retry must be the same request
   if (!given) return null;
   if (given[0])
     return (
@@ -19,7 +20,8 @@ export function Stars({ me, about, id }: { me: Me; about: "order" | "case"; id: 
   const send = async () => {
     setBusy(true);
     setFault(undefined);
-    const said = { kind: "csat", score, comment: comment || null, given_at: new Date().toISOString() };
+    givenAt.current ||= new Date().toISOString();
+    const said = { kind: "csat", score, comment: comment || null, given_at: givenAt.current };
     await ask("POST", "feedback", { ...said, contact: me.id, [about]: id }).then(changed, setFault);
     setBusy(false);
   };

@@ -1,6 +1,7 @@
 import { i18n } from "@lingui/core";
 import { useEffect, useState, useSyncExternalStore } from "react";
 import { gap, listen } from "../api/changes";
+import { attempt } from "../api/idempotency";
 
 // A Fault is what the node says when it does not do something.
 export class Fault extends Error {
@@ -46,17 +47,20 @@ export function onEnd(then: () => void) {
 }
 
 export async function ask<T>(method: string, path: string, body?: unknown): Promise<T> {
+  const sent = attempt(method, path, body);
   let answer: Response;
+  let text: string;
   try {
     answer = await fetch(`/portal/api/v1/${path}`, {
       method,
-      headers: body === undefined ? {} : { "Content-Type": "application/json" },
+      headers: { ...sent.headers, ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
+    text = await answer.text();
   } catch {
     throw new Fault(0, "unreachable", "");
   }
-  const text = await answer.text();
+  sent.answered(answer.status, answer.headers);
   if (method === "GET") gap.read(answer.headers);
   if (answer.ok) return (text ? JSON.parse(text) : undefined) as T;
   const said = text.startsWith("{") ? JSON.parse(text) : {};

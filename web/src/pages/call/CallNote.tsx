@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Paper, SegmentedControl, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { queries, useEntity } from "../../api/hooks";
 import { mutate, newID, type Op } from "../../api/records";
 import { useDraft } from "../../ui/draft";
@@ -29,6 +29,7 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
     if (!draft.typed.began) draft.type(field("began"), began);
     draft.type(field(name), value);
   };
+  const unsaved = useRef<{ of: string; ops: Op[] }>(undefined); // a retry must be the same request
   const mutationKey = ["call", number];
   const save = useMutation({
     mutationKey,
@@ -59,10 +60,13 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
         record: newID(),
         fields: { ...of, kind: "task", at: new Date().toISOString(), subject: next, due_date: due },
       };
-      return mutate("call.note", next ? [call, task] : [call]);
+      const note = JSON.stringify([of, draft.typed]);
+      if (unsaved.current?.of !== note) unsaved.current = { of: note, ops: next ? [call, task] : [call] };
+      return mutate("call.note", unsaved.current.ops);
     },
     onMutate: () => draft.typed,
     onSuccess: (_, __, sent) => {
+      unsaved.current = undefined;
       setSaved(
         i18n.t("{n, plural, one {Saved: a call of # minute} other {Saved: a call of # minutes}}", {
           n: minutes(began),
