@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -79,7 +80,7 @@ func TestAudit_Query(t *testing.T) {
 	if out = ok(t, nil, "audit", "export", "--dir", dir, "--since", since); strings.Count(out, "\n") != 8 || !strings.HasPrefix(out, `{"time":"`) {
 		t.Errorf("exported\n%s", out)
 	}
-	if r := tradepost(t, nil, "", "audit", "query", "--dir", dir, "--since", "monday"); r.code != exitUsage {
+	if r := tradepost(t, nil, "", "audit", "query", "--dir", dir, "--since", "monday"); r.code != cli.ExitUsage {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -96,7 +97,7 @@ func TestAudit_Proof(t *testing.T) {
 	wants(t, checked, "spiffe://shop/replica/lisbon/4", crm.RecordID{3}.String())
 	t.Logf("with the proof and ca.crt only:\n%s", checked)
 	must(t, os.WriteFile(proof, []byte(strings.Replace(text, `"ana"`, `"eve"`, 1)), 0o600))
-	if r := tradepost(t, nil, "", "audit", "verify", "--proof", proof, "--ca", ca); r.code != exitFailed || !strings.Contains(r.stderr, "audit_tampered") {
+	if r := tradepost(t, nil, "", "audit", "verify", "--proof", proof, "--ca", ca); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
 		t.Errorf("a changed proof: exit %d\n%s", r.code, r.stderr)
 	} else {
 		t.Logf("with another name in the proof:\n%s", r.stderr)
@@ -104,14 +105,14 @@ func TestAudit_Proof(t *testing.T) {
 
 	wants(t, ok(t, nil, "audit", "verify", "--dir", dir), "0 to 10")
 	r := tradepost(t, nil, "", "audit", "verify", "--dir", dir, "--head", fmt.Sprintf("20:%s", strings.Repeat("A", 43)+"="))
-	if r.code != exitFailed || !strings.Contains(r.stderr, "entries 11 to 19: cut off") {
+	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 11 to 19: cut off") {
 		t.Errorf("a log that was cut off: exit %d\n%s", r.code, r.stderr)
 	}
 	log := filepath.Join(dir, "audit", "0000000000000000.log")
 	b := readFile(t, log)
 	b[len(b)-20] ^= 1
 	must(t, os.WriteFile(log, b, 0o600))
-	if r := tradepost(t, nil, "", "audit", "verify", "--dir", dir); r.code != exitFailed || !strings.Contains(r.stderr, "audit_tampered") {
+	if r := tradepost(t, nil, "", "audit", "verify", "--dir", dir); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
 		t.Errorf("a changed log: exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -122,7 +123,7 @@ func TestAudit_Told(t *testing.T) {
 	dir, d := newAuditDir(t), newDesk(t) // which has a replica, node 1
 	isNodeOne(t, dir)
 	tell := d.tellHead
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--told"); r.code != exitFailed || !strings.Contains(r.stderr, "told the others of no head") {
+	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--told"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "told the others of no head") {
 		t.Errorf("nothing was told: exit %d\n%s", r.code, r.stderr)
 	}
 	now, err := audit.Verify(filepath.Join(dir, "audit"), audit.Known{Signers: signersOf(t, dir)})
@@ -131,7 +132,7 @@ func TestAudit_Told(t *testing.T) {
 	wants(t, ok(t, d, "audit", "verify", "--dir", dir, "--told"), "heads that fit  2")
 	tell(audit.Head{Size: 4})
 	tell(now.Head)
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--told"); r.code != exitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
+	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--told"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
 		t.Errorf("another log was told of before: exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -176,7 +177,7 @@ func TestAudit_Cosign(t *testing.T) {
 
 	save(ok(t, d, "audit", "prove", "3", "--dir", lisbon, "--told"))
 	d.tellHead(audit.Head{Size: 11}) // of another log
-	if r := tradepost(t, d, "", "audit", "cosign", proof, "--dir", hq); r.code != exitFailed || !strings.Contains(r.stderr, "audit_tampered") {
+	if r := tradepost(t, d, "", "audit", "cosign", proof, "--dir", hq); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
 		t.Errorf("another log was told of: exit %d\n%s", r.code, r.stderr)
 	}
 }

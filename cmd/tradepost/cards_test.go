@@ -11,6 +11,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -58,20 +60,20 @@ func TestImportCards(t *testing.T) {
 	d := newDesk(t)
 	name := fileIn(t, "people.vcf", people)
 	r := tradepost(t, d, "", "import", "account", name)
-	if r.code != exitOK || !strings.Contains(r.stderr, "left out, cards of people: 3 (tradepost import contact "+name+" takes them)") {
+	if r.code != cli.ExitOK || !strings.Contains(r.stderr, "left out, cards of people: 3 (tradepost import contact "+name+" takes them)") {
 		t.Errorf("accounts: exit %d\n%s", r.code, r.stderr)
 	}
-	got := counted(t, d, exitFailed, "contact", name, "--map", "more emails=description")
+	got := counted(t, d, cli.ExitFailed, "contact", name, "--map", "more emails=description")
 	if got.Counts != (api.Counts{Created: 3, Partial: 2}) || !strings.Contains(got.Failures[1].Error, "--create-links account") || got.Failures[0].Line != 21 {
 		t.Errorf("without the companies: %+v", got)
 	}
-	got = counted(t, d, exitFailed, "contact", name, "--create-links", "account")
+	got = counted(t, d, cli.ExitFailed, "contact", name, "--create-links", "account")
 	if got.Counts != (api.Counts{Updated: 3, Partial: 1, Linked: 1}) || got.Failures[0].Error != `left out: phone: "nobody knows" is not a phone number` {
 		t.Errorf("with the companies: %+v", got)
 	}
 	failures := name + ".failed.csv"
 	must(t, os.WriteFile(failures, []byte(strings.Replace(read(t, failures), "nobody knows", "+47 22 12 34 56", 1)), 0o600))
-	if got := counted(t, d, exitOK, "contact", failures); got.Updated != 1 {
+	if got := counted(t, d, cli.ExitOK, "contact", failures); got.Updated != 1 {
 		t.Errorf("the corrected failures: %+v\n%s", got, read(t, failures))
 	}
 	out := ok(t, d, "record", "list", "contact", "--fields", "first_name,last_name,account,phone,description", "--sort", "first_name")
@@ -84,7 +86,7 @@ func TestMadeLinksOfTwoBranches(t *testing.T) {
 	lisbon, porto := newDesk(t), newDeskAt(t, "porto")
 	name := fileIn(t, "ann.vcf", "BEGIN:VCARD\nN:Berg;Ann\nORG:Acme\nEND:VCARD\n")
 	made := func(d *desk) string {
-		counted(t, d, exitOK, "contact", name, "--create-links", "account")
+		counted(t, d, cli.ExitOK, "contact", name, "--create-links", "account")
 		return strings.Fields(ok(t, d, "export", "account", "--fields", "id"))[1]
 	}
 	id := made(lisbon)
@@ -100,7 +102,7 @@ func TestMadeLinksOfTwoBranches(t *testing.T) {
 	}
 	ok(t, lisbon, "record", "delete", "account", id, "--yes")
 	bo := fileIn(t, "bo.vcf", "BEGIN:VCARD\nN:Dahl;Bo\nORG:Acme\nEND:VCARD\n")
-	if got := counted(t, lisbon, exitFailed, "contact", bo, "--create-links", "account"); got.Failures[0].Code != crm.CodeDeleted {
+	if got := counted(t, lisbon, cli.ExitFailed, "contact", bo, "--create-links", "account"); got.Failures[0].Code != crm.CodeDeleted {
 		t.Errorf("someone new works for a company that was deleted: %+v", got)
 	}
 }
@@ -113,10 +115,10 @@ func TestImportCardsKeepsWhatTheyDoNotSay(t *testing.T) {
 	card := func(lines string) string {
 		return fileIn(t, "ann.vcf", "BEGIN:VCARD\nUID:ann\n"+lines+"END:VCARD\n")
 	}
-	if got := counted(t, d, exitOK, "contact", card("N:Berg;Ann;Mari\n")).Counts; got != (api.Counts{Unchanged: 1}) {
+	if got := counted(t, d, cli.ExitOK, "contact", card("N:Berg;Ann;Mari\n")).Counts; got != (api.Counts{Unchanged: 1}) {
 		t.Errorf("a card that says less: %+v", got)
 	}
-	counted(t, d, exitOK, "contact", card("N:Berg;Ann\nADR:;;;Bergen\n"))
+	counted(t, d, cli.ExitOK, "contact", card("N:Berg;Ann\nADR:;;;Bergen\n"))
 	out := ok(t, d, "export", "contact")
 	wants(t, out, "likes tea", "+47 22 12 34 56", "Bergen")
 	for _, gone := range []string{"Oslo", "Mari"} {
@@ -124,7 +126,7 @@ func TestImportCardsKeepsWhatTheyDoNotSay(t *testing.T) {
 			t.Errorf("%s is still there:\n%s", gone, out)
 		}
 	}
-	counted(t, d, exitOK, "contact", csvIn(t, "external_id,Remark,phone\nann,,\n"), "--map", "Remark=description?")
+	counted(t, d, cli.ExitOK, "contact", csvIn(t, "external_id,Remark,phone\nann,,\n"), "--map", "Remark=description?")
 	if out = ok(t, d, "export", "contact"); !strings.Contains(out, "likes tea") || strings.Contains(out, "+47") {
 		t.Errorf("a CSV column that may be silent:\n%s", out)
 	}
@@ -135,19 +137,19 @@ func TestImportLeavesOut(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "record", "create", "account", "external_id=A", "name=Acme", "phone=+47 22 12 34 56")
 	name := csvIn(t, "external_id,name,Phone?\nA,Acme AS,none\nB,,none\n")
-	got := counted(t, d, exitFailed, "account", name, "--map", "Phone?=phone?")
+	got := counted(t, d, cli.ExitFailed, "account", name, "--map", "Phone?=phone?")
 	if got.Counts != (api.Counts{Updated: 1, Partial: 1, Failed: 1}) || got.Failures[1].Error != `name: a new account needs it; column 3 (Phone?): "none" is not a phone number` {
 		t.Errorf("with a key: %+v", got)
 	}
 	wants(t, ok(t, d, "export", "account"), "Acme AS", "+47 22 12 34 56")
-	if got := counted(t, d, exitFailed, "account", csvIn(t, "name,phone?\nBolt,none\n")).Counts; got != (api.Counts{Failed: 1}) {
+	if got := counted(t, d, cli.ExitFailed, "account", csvIn(t, "name,phone?\nBolt,none\n")).Counts; got != (api.Counts{Failed: 1}) {
 		t.Errorf("without a key, which makes a second record of a corrected row: %+v", got)
 	}
-	got = counted(t, d, exitFailed, "account", csvIn(t, "external_id,billing_address.city?\nA,Os\vlo\n"))
+	got = counted(t, d, cli.ExitFailed, "account", csvIn(t, "external_id,billing_address.city?\nA,Os\vlo\n"))
 	if got.Counts != (api.Counts{Unchanged: 1, Partial: 1}) {
 		t.Errorf("an address with a control character: %+v", got)
 	}
-	counted(t, d, exitOK, "account", csvIn(t, "external_id,Phone?\nA,\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,Phone?\nA,\n"))
 	if out := ok(t, d, "export", "account"); strings.Contains(out, "+47") {
 		t.Errorf("a header that ends in a question mark is taken for a path:\n%s", out)
 	}
@@ -171,7 +173,7 @@ func TestExportCardsRoundTrip(t *testing.T) {
 		args := []string{"export", c.entity, "--format", c.format, "--sort", "external_id,created_at"}
 		first := ok(t, d, args...)
 		name := fileIn(t, "export."+c.ending, first)
-		got := counted(t, d, exitOK, c.entity, name).Counts
+		got := counted(t, d, cli.ExitOK, c.entity, name).Counts
 		if got != (api.Counts{Unchanged: got.Rows()}) || got.Rows() < 2 {
 			t.Errorf("%s as %s: the same node takes its export as a change: %+v\n%s", c.entity, c.format, got, first)
 		}
@@ -183,9 +185,9 @@ func TestExportCardsRoundTrip(t *testing.T) {
 			first = read(t, name)
 		}
 		if args := []string{c.entity, name}; c.entity == "contact" {
-			counted(t, other, exitOK, append(args, "--create-links", "account")...)
+			counted(t, other, cli.ExitOK, append(args, "--create-links", "account")...)
 		} else {
-			counted(t, other, exitOK, args...)
+			counted(t, other, cli.ExitOK, args...)
 		}
 		sorted := func(s string) string { return strings.Join(sortedCards(s), "") }
 		if second := ok(t, other, args...); sorted(second) != sorted(first) {
@@ -220,7 +222,7 @@ func TestCardsForTheWrongEntity(t *testing.T) {
 		{[]string{"export", "contact", "--safe", "--raw"}, "[safe raw]"},
 		{[]string{"export", "contact", "--format", "vcard", "-o", "json"}, "leave one of the two out"},
 	} {
-		if r := tradepost(t, d, "", c.args...); r.code != exitUsage || !strings.Contains(r.stderr, c.want) {
+		if r := tradepost(t, d, "", c.args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, c.want) {
 			t.Errorf("%s: exit %d, %s", strings.Join(c.args, " "), r.code, r.stderr)
 		}
 	}
@@ -250,10 +252,10 @@ func TestImportCardsResumes(t *testing.T) {
 	d := newDesk(t)
 	name := fileIn(t, "people.vcf", b.String())
 	d.commits, d.failAt = 0, 2
-	if r := tradepost(t, d, "", "import", "contact", name); r.code != exitUnavailable || !strings.Contains(r.stderr, "0 of 250 rows are done") {
+	if r := tradepost(t, d, "", "import", "contact", name); r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "0 of 250 rows are done") {
 		t.Fatalf("cut off: exit %d\n%s", r.code, r.stderr)
 	}
-	if got := counted(t, d, exitFailed, "contact", name, "--resume").Counts; got != (api.Counts{Created: 250, Partial: 1}) {
+	if got := counted(t, d, cli.ExitFailed, "contact", name, "--resume").Counts; got != (api.Counts{Created: 250, Partial: 1}) {
 		t.Errorf("continued: %+v", got)
 	}
 }
@@ -275,7 +277,7 @@ func TestCardEncodings(t *testing.T) {
 		{strings.NewReplacer("ü", "\xfc", "ö", "\xf6").Replace(card), []string{"--encoding", "windows-1252"}},
 	} {
 		d := newDesk(t)
-		counted(t, d, exitOK, append([]string{"contact", fileIn(t, "a.vcf", c.content)}, c.args...)...)
+		counted(t, d, cli.ExitOK, append([]string{"contact", fileIn(t, "a.vcf", c.content)}, c.args...)...)
 		if got := ok(t, d, "export", "contact", "--fields", "first_name,last_name"); got != "first_name,last_name\nJörg,Müller\n" {
 			t.Errorf("%q: %s", c.content, got)
 		}
@@ -299,8 +301,8 @@ func TestCorporaRoundTrip(t *testing.T) {
 				args = append(args, "--create-links", "account")
 			}
 			r := tradepost(t, d, "", args...)
-			var got importText
-			if r.code == exitUsage && strings.Contains(r.stderr, "the file holds no") {
+			var got data.ImportText
+			if r.code == cli.ExitUsage && strings.Contains(r.stderr, "the file holds no") {
 				return nil
 			}
 			if err := json.Unmarshal([]byte(r.stdout), &got); err != nil {
@@ -311,7 +313,7 @@ func TestCorporaRoundTrip(t *testing.T) {
 		}))
 		t.Logf("%s: %+v", c.entity, sum)
 		first := ok(t, d, "export", c.entity, "--format", c.format)
-		got := counted(t, d, exitOK, c.entity, fileIn(t, "export"+c.ending, first)).Counts
+		got := counted(t, d, cli.ExitOK, c.entity, fileIn(t, "export"+c.ending, first)).Counts
 		if got != (api.Counts{Unchanged: got.Rows()}) || got.Rows() == 0 {
 			t.Errorf("%s: the export is a change: %+v", c.entity, got)
 		}

@@ -1,21 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // wants demands pieces of an output.
@@ -30,14 +25,14 @@ func wants(t *testing.T, out string, pieces ...string) {
 
 func TestRecordLife(t *testing.T) {
 	d := newDesk(t)
-	var w writtenText
+	var w cli.WrittenText
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "create", "account", "name=Acme", "billing_address.city=Oslo", "tags=a,b", "external_id=ACME", "-o", "json")), &w))
 	id, token := w.Record.ID, w.Record.Token
 	if w.Saved != "everywhere" || w.Outcome.Kind != "accepted" || w.Record.Text("tags") != "a;b" {
 		t.Errorf("%+v", w)
 	}
 	ok(t, d, "record", "update", "account", id, "billing_address.country=Norway", "tags=", "number_of_employees=7", "--seen", token)
-	if r := tradepost(t, d, "", "record", "update", "account", id, "tags=c", "--seen", "1204.0"); r.code != exitUsage || !strings.Contains(r.stderr, "is not a record token") {
+	if r := tradepost(t, d, "", "record", "update", "account", id, "tags=c", "--seen", "1204.0"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "is not a record token") {
 		t.Errorf("a malformed token: exit %d\n%s", r.code, r.stderr)
 	}
 	out := ok(t, d, "record", "get", "account", id)
@@ -49,12 +44,12 @@ func TestRecordLife(t *testing.T) {
 	wants(t, ok(t, d, "record", "list", "contact"), "Nansen", "Acme")
 	wants(t, ok(t, d, "record", "list", "account", "--filter", `billing_address.city == "oslo"`, "--fields", "name"), "ID", "NAME", "Acme")
 	r := tradepost(t, d, `{"name":"From JSON","tags":{"add":["x"]}}`, "record", "update", "account", id, "--json", "-")
-	if r.code != exitOK {
+	if r.code != cli.ExitOK {
 		t.Errorf("--json: exit %d\n%s", r.code, r.stderr)
 	}
 	wants(t, ok(t, d, "search", "from", "--entity", "account"), "From JSON")
 	ok(t, d, "record", "delete", "account", id, "--yes", "--wait", "decided")
-	if r := tradepost(t, d, "", "record", "get", "account", id); r.code != exitFailed || !strings.Contains(r.stderr, "[deleted]") {
+	if r := tradepost(t, d, "", "record", "get", "account", id); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[deleted]") {
 		t.Errorf("a deleted record: exit %d\n%s", r.code, r.stderr)
 	}
 	ok(t, d, "record", "restore", "account", id)
@@ -78,16 +73,16 @@ func TestRecordListSaysThatThereIsMore(t *testing.T) {
 
 func TestConfirm(t *testing.T) {
 	d := newDesk(t)
-	var w writtenText
+	var w cli.WrittenText
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "create", "account", "name=Acme", "-o", "json")), &w))
-	atTerminal := func(w *world) { w.stdinTTY = true }
-	if r := runIn(t, d, atTerminal, "n\n", "record", "delete", "account", w.Record.ID); r.code != exitUsage || !strings.Contains(r.stderr, "[y/N]") {
+	atTerminal := func(w *cli.World) { w.StdinTTY = true }
+	if r := runIn(t, d, atTerminal, "n\n", "record", "delete", "account", w.Record.ID); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "[y/N]") {
 		t.Errorf("no: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := runIn(t, d, atTerminal, "y\n", "record", "delete", "account", w.Record.ID, "--no-input"); r.code != exitUsage {
+	if r := runIn(t, d, atTerminal, "y\n", "record", "delete", "account", w.Record.ID, "--no-input"); r.code != cli.ExitUsage {
 		t.Errorf("--no-input: exit %d", r.code)
 	}
-	if r := runIn(t, d, atTerminal, "y\n", "record", "delete", "account", w.Record.ID); r.code != exitOK {
+	if r := runIn(t, d, atTerminal, "y\n", "record", "delete", "account", w.Record.ID); r.code != cli.ExitOK {
 		t.Errorf("yes: exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -97,14 +92,14 @@ func TestConflicts(t *testing.T) {
 	wants(t, ok(t, d, "record", "get", "account", account), "+351 21 222 2222", conflict)
 	wants(t, ok(t, d, "conflict", "show", conflict), "account Acme", "field    Phone (phone)", "stands   +351 21 222 2222, by bo, at node 9, 21 November 2026",
 		"lost     +351 21 111 1111, by ana, at ", "--take lost|kept|dismiss")
-	if r := tradepost(t, d, "", "conflict", "list", "--detailed-exitcode"); r.code != exitAttention || r.stderr != "" {
+	if r := tradepost(t, d, "", "conflict", "list", "--detailed-exitcode"); r.code != cli.ExitAttention || r.stderr != "" {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 	ok(t, d, "conflict", "resolve", conflict, "--take", "lost")
 	wants(t, ok(t, d, "record", "get", "account", account), "+351 21 111 1111")
 	ok(t, d, "conflict", "list", "--detailed-exitcode")
 	wants(t, ok(t, d, "conflict", "list", "--status", "all"), conflict, "resolved lost")
-	if r := tradepost(t, d, "", "conflict", "resolve", conflict, "--take", "lost"); r.code != exitFailed {
+	if r := tradepost(t, d, "", "conflict", "resolve", conflict, "--take", "lost"); r.code != cli.ExitFailed {
 		t.Errorf("resolved twice: exit %d", r.code)
 	}
 }
@@ -119,7 +114,7 @@ func TestGrants(t *testing.T) {
 		t.Errorf("revoked, and still there:\n%s", out)
 	}
 	wants(t, ok(t, d, "territory", "list"), "Spain and Portugal")
-	if r := tradepost(t, d, "", "territory", "grant", "porto", "iberia"); r.code != exitFailed || !strings.Contains(r.stderr, "porto: no such site") {
+	if r := tradepost(t, d, "", "territory", "grant", "porto", "iberia"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "porto: no such site") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -141,41 +136,16 @@ func TestOperatorCommands(t *testing.T) {
 	d.unready = errors.New("no master was heard yet")
 	d.mu.Unlock()
 	r := tradepost(t, d, "", "status", "--detailed-exitcode")
-	if r.code != exitAttention || !strings.Contains(r.stdout, "no: no master was heard yet") {
+	if r.code != cli.ExitAttention || !strings.Contains(r.stdout, "no: no master was heard yet") {
 		t.Errorf("exit %d\n%s", r.code, r.stdout)
 	}
 	wants(t, ok(t, d, "outbox", "list"), "account.patch", "1m0s")
 	wants(t, ok(t, d, "check"), "every invariant holds")
 	wants(t, ok(t, d, "node", "list"), "lisbon", "not from here")
 	ok(t, d, "node", "thaw", "1", "--yes")
-	if r := tradepost(t, d, "", "node", "thaw", "lisbon", "--yes"); r.code != exitUsage || !strings.Contains(r.stderr, "number of a node") {
+	if r := tradepost(t, d, "", "node", "thaw", "lisbon", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "number of a node") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
-}
-
-// TestNodeList: what head office knows of each kind of node, and what a branch does.
-func TestNodeList(t *testing.T) {
-	seconds := func(s float64) *float64 { return &s }
-	at := noon
-	nodes := []api.NodeText{
-		{Node: 1, Site: "hq", Role: "master", Status: "active", Self: true},
-		{Node: 2, Site: "hq2", Role: "master", Status: "active", HeardSeconds: seconds(0.4), RTTMillis: 8},
-		{Node: 3, Site: "hq3", Role: "master", Status: "active"},
-		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", HeardSeconds: seconds(1.2), RTTMillis: 80.25},
-		{Node: 5, Site: "porto", Role: "replica", Status: "active", HeardSeconds: seconds(41.3)}, // below a relay
-		{Node: 6, Site: "faro", Role: "replica", Status: "active", HeardSeconds: seconds(86400 * 9)},
-		{Node: 7, Site: "evora", Role: "replica", Status: "active"},
-		{Node: 8, Site: "braga", Role: "replica", Status: "removed", HeardSeconds: seconds(7000)},
-		{Node: 9, Site: "beja", Role: "replica", Status: "active", HeardSeconds: seconds(3), Frozen: "two disks", FrozenSince: &at},
-		{Node: 10, Site: "lagos", Role: "replica", Status: "active", HeardSeconds: seconds(300), Thawed: &at},
-	}
-	var got bytes.Buffer
-	nodeGrid(nodes).render(&got)
-	branch := slices.Clone(nodes)
-	branch[0].Self, branch[3].Self = false, true
-	got.WriteString("\n")
-	nodeGrid(branch).render(&got)
-	golden(t, "node-list.txt", got.String())
 }
 
 func TestNodeRemove(t *testing.T) {
@@ -186,44 +156,11 @@ func TestNodeRemove(t *testing.T) {
 	}}})
 	ok(t, d, "node", "remove", "1", "--yes")
 	wants(t, ok(t, d, "node", "list"), "removed")
-	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != exitFailed || !strings.Contains(r.stderr, "removed already") {
+	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "removed already") {
 		t.Errorf("twice: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "node", "remove", "2", "--yes"); r.code != exitUsage || !strings.Contains(r.stderr, "remove-peer node-2") {
+	if r := tradepost(t, d, "", "node", "remove", "2", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "remove-peer node-2") {
 		t.Errorf("a master: exit %d\n%s", r.code, r.stderr)
-	}
-}
-
-// TestStatusPage holds what a page of either role looks like.
-func TestStatusPage(t *testing.T) {
-	common := server.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
-	m, r := common, common
-	m.Role, r.Role = "master", "replica"
-	m.MasterStatus = &server.MasterStatus{Leader: 1, Sessions: 3, Frozen: []master.Frozen{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
-		Raft:  master.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", Contact: "19ms"},
-		Store: server.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
-	r.Ready, r.Sealing, r.NotReady = false, false, "the base is empty"
-	r.ReplicaStatus = &server.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
-		Cursor: 500, Verified: 480, Outbox: server.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
-	bad := r
-	bad.ReplicaStatus = &server.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
-		Repaired: 2, RepairedRecords: 5, Overwritten: 3, GivenUp: 2, Damage: "scrub: outbox: 0000000000000007: checksum does not match"}
-	for name, s := range map[string]server.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
-		var got bytes.Buffer
-		statusGrid(s, noon).render(&got)
-		golden(t, name, got.String())
-	}
-}
-
-// golden compares with what is kept in testdata.
-func golden(t *testing.T, name, got string) {
-	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		must(t, os.WriteFile(path, []byte(got), 0o644))
-	}
-	if want := string(readFile(t, path)); got != want {
-		t.Errorf("%s (go test -run %s -update):\n%s", name, t.Name(), got)
 	}
 }
 
@@ -233,15 +170,15 @@ func TestNextCommand(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a node")
 	r := tradepost(t, nil, "", "init", "--site", "hq", "--dir", dir, "--sync", "hq1.example:7400", "--city", "São Paulo", "--open-metrics")
 	want := "Next: tradepost serve --dir '" + dir + "' --city 'São Paulo' --open-metrics --sync hq1.example:7400\n"
-	if r.code != exitOK || !strings.HasSuffix(r.stderr, want) {
+	if r.code != cli.ExitOK || !strings.HasSuffix(r.stderr, want) {
 		t.Errorf("exit %d\n%s, want\n%s", r.code, r.stderr, want)
 	}
 }
 
 func TestReportHasTotals(t *testing.T) {
 	d := newDesk(t)
-	counted(t, d, exitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n"))
-	counted(t, d, exitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,2.50 EUR,A\n3,2026-02-01,1 EUR,B\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n"))
+	counted(t, d, cli.ExitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,2.50 EUR,A\n3,2026-02-01,1 EUR,B\n"))
 	out := ok(t, d, "report", "order", "--group", "order_date:month,account.name", "--measure", "count, sum(freight) as freight")
 	wants(t, out, "2026-01", "12.50 EUR", "Acme", "total", "13.50 EUR")
 }
@@ -249,8 +186,8 @@ func TestReportHasTotals(t *testing.T) {
 // TestReportNamesLinks: people read titles, scripts get ids.
 func TestReportNamesLinks(t *testing.T) {
 	d := newDesk(t)
-	counted(t, d, exitOK, "account", csvIn(t, "external_id,name\nA,Acme\n"))
-	counted(t, d, exitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\n"))
+	counted(t, d, cli.ExitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n"))
 	wants(t, ok(t, d, "report", "order", "--group", "account"), "Acme")
 	if out := ok(t, d, "report", "order", "--group", "account", "-o", "json"); strings.Contains(out, "Acme") {
 		t.Errorf("a link that is no id:\n%s", out)
@@ -260,8 +197,8 @@ func TestReportNamesLinks(t *testing.T) {
 // TestReportOfSeveralCurrencies has no line of totals, as there is nothing to add up.
 func TestReportOfSeveralCurrencies(t *testing.T) {
 	d := newDesk(t)
-	counted(t, d, exitOK, "account", csvIn(t, "external_id,name\nA,Acme\n"))
-	counted(t, d, exitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,250 JPY,A\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\n"))
+	counted(t, d, cli.ExitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n2,2026-01-31,250 JPY,A\n"))
 	out := ok(t, d, "report", "order", "--measure", "sum(freight) as freight")
 	wants(t, out, "10.00 EUR", "250 JPY")
 	if strings.Contains(out, "total") {
@@ -269,40 +206,12 @@ func TestReportOfSeveralCurrencies(t *testing.T) {
 	}
 }
 
-func TestMoneyText(t *testing.T) {
-	for raw, want := range map[string]string{
-		`{"amount":"1265793.0395","currency":"USD"}`: "1,265,793.04 USD",
-		`{"amount":"1234567.5","currency":"JPY"}`:    "1,234,568 JPY",
-		`{"amount":"-1234.5675","currency":"KWD"}`:   "-1,234.568 KWD",
-		`{"amount":"-0.005","currency":"EUR"}`:       "-0.01 EUR",
-		`{"amount":"999","currency":"EUR"}`:          "999.00 EUR",
-		`{"amount":"5","currency":""}`:               "",
-		`"5"`:                                        "", `null`: "", ``: "", `{"amount":"x","currency":"EUR"}`: "",
-	} {
-		if got, ok := moneyText(json.RawMessage(raw)); got != want || ok != (want != "") {
-			t.Errorf("%s: %q, %t, want %q", raw, got, ok, want)
-		}
-	}
-}
-
-// What data holds must not steer the terminal that shows it.
-func TestTablesAreInert(t *testing.T) {
-	for in, want := range map[string]string{
-		"a\x1b[31mb": "a\ufffd[31mb", "a\nb\tc": "a b c", "\u202eevil": "\ufffdevil", "\u009b31m": "\ufffd31m", " é ": "é",
-		strings.Repeat("x", 100): strings.Repeat("x", maxCell-1) + "…",
-	} {
-		if got := cell(in); got != want {
-			t.Errorf("%q: %q, want %q", in, got, want)
-		}
-	}
-}
-
 func TestEnvironment(t *testing.T) {
 	d := newDesk(t)
-	with := func(name, value string) func(*world) {
-		return func(w *world) {
-			old := w.lookup
-			w.lookup = func(n string) (string, bool) {
+	with := func(name, value string) func(*cli.World) {
+		return func(w *cli.World) {
+			old := w.Lookup
+			w.Lookup = func(n string) (string, bool) {
 				if n == name {
 					return value, true
 				}
@@ -316,19 +225,19 @@ func TestEnvironment(t *testing.T) {
 	if r := runIn(t, d, with("TRADEPOST_OUTPUT", "json"), "", "version", "-o", "table"); strings.HasPrefix(r.stdout, "{") {
 		t.Errorf("the environment beats the flag: %s", r.stdout)
 	}
-	if r := tradepost(t, d, "", "record", "reveal", "contact", "01890f3e-7c5a-7d2b-8e4f-0123456789ab", "national_id"); r.code != exitUsage || !strings.Contains(r.stderr, `"reason"`) {
+	if r := tradepost(t, d, "", "record", "reveal", "contact", "01890f3e-7c5a-7d2b-8e4f-0123456789ab", "national_id"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, `"reason"`) {
 		t.Errorf("without a flag that is needed: exit %d, %s", r.code, r.stderr)
 	}
-	if r := runIn(t, d, with("TRADEPOST_TIMEOUT", "soon"), "", "version"); r.code != exitUsage || !strings.Contains(r.stderr, "TRADEPOST_TIMEOUT") {
+	if r := runIn(t, d, with("TRADEPOST_TIMEOUT", "soon"), "", "version"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "TRADEPOST_TIMEOUT") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 	dir := t.TempDir()
 	must(t, os.Rename(d.token, filepath.Join(dir, "admin.token")))
-	noFile := func(w *world) {
+	noFile := func(w *cli.World) {
 		with("TRADEPOST_DIR", dir)(w)
 		with("TRADEPOST_TOKEN_FILE", "")(w)
 	}
-	if r := runIn(t, d, noFile, "", "status"); r.code != exitOK {
+	if r := runIn(t, d, noFile, "", "status"); r.code != cli.ExitOK {
 		t.Errorf("admin.token is not found: exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -353,7 +262,7 @@ func TestCompletion(t *testing.T) {
 		}
 	}
 	r := tradepost(t, nil, "", "__complete", "--addr", "127.0.0.1:1", "record", "list", "a")
-	if r.code != exitOK || strings.Contains(r.stdout, "account") || strings.Contains(r.stderr, "tradepost:") {
+	if r.code != cli.ExitOK || strings.Contains(r.stdout, "account") || strings.Contains(r.stderr, "tradepost:") {
 		t.Errorf("without a node: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	wants(t, ok(t, nil, "completion", "bash"), "__start_tradepost")
@@ -364,7 +273,7 @@ func TestLookUpsQuoteWhatTheyAskFor(t *testing.T) {
 	hostile := "a\"b\\c\n<&>' || true"
 	raw, err := json.Marshal(api.Fields{"name": "Acme", "external_id": hostile})
 	must(t, err)
-	if r := tradepost(t, d, string(raw), "record", "create", "account", "--json", "-"); r.code != exitOK {
+	if r := tradepost(t, d, string(raw), "record", "create", "account", "--json", "-"); r.code != cli.ExitOK {
 		t.Fatal(r.stderr)
 	}
 	ok(t, d, "record", "create", "contact", "last_name=Nansen", "account.external_id="+hostile)

@@ -6,25 +6,28 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/agent"
 )
 
 func TestConfig_Origins(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
-	var shown listing[settingText]
+	var shown cli.Listing[agent.SettingText]
 	must(t, json.Unmarshal([]byte(ok(t, nil, "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &shown))
-	got := map[string]settingText{}
+	got := map[string]agent.SettingText{}
 	for _, x := range shown.Items {
 		got[x.Key] = x
 	}
-	for _, want := range []settingText{{"dir", "nowhere", "$TRADEPOST_DIR"}, {"city", "Faro", "--city"}, {"scrub.every", "24h0m0s", file + ":4"}, {"scrub.mb_per_second", 4.0, "default"}} {
+	for _, want := range []agent.SettingText{{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"}, {Key: "city", Value: "Faro", Origin: "--city"}, {Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"}, {Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"}} {
 		if got[want.Key] != want {
 			t.Errorf("got %+v, want %+v", got[want.Key], want)
 		}
 	}
 	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "no setting a", "[": "line 1"} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		if r := tradepost(t, nil, "", "config", "validate", file); r.code != exitUsage || !strings.Contains(r.stderr, says) {
+		if r := tradepost(t, nil, "", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {
 			t.Errorf("%q: %+v", text, r)
 		}
 	}
@@ -86,7 +89,7 @@ func TestServe_DryRunRefusesWhatWouldNotStart(t *testing.T) {
 		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}": "no node lives here",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != exitUsage || !strings.Contains(r.stderr, says) {
+		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {
 			t.Errorf("%q: %+v", text, r)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
@@ -27,7 +28,7 @@ func TestConnectorLife(t *testing.T) {
 	as := func() result { return tradepost(t, d, "", "record", "list", "account", "--token-file", file) }
 	served := func(want bool, text string) {
 		t.Helper()
-		if r := as(); (r.code == exitOK) != want || !strings.Contains(r.stdout+r.stderr, text) || strings.Contains(r.stdout, "5000") {
+		if r := as(); (r.code == cli.ExitOK) != want || !strings.Contains(r.stdout+r.stderr, text) || strings.Contains(r.stdout, "5000") {
 			t.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
 		}
 	}
@@ -51,7 +52,7 @@ func TestConnectorLife(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(second), 0o600))
 	ok(t, d, "connector", "remove", "erp", "--yes")
 	served(false, "does not know the bearer token")
-	if r := tradepost(t, d, "", "connector", "add", "erp", "--role", "erp", "--days", "9999"); r.code == exitOK || r.stdout != "" {
+	if r := tradepost(t, d, "", "connector", "add", "erp", "--role", "erp", "--days", "9999"); r.code == cli.ExitOK || r.stdout != "" {
 		t.Errorf("a connector without an end: exit %d, %s", r.code, r.stdout)
 	}
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 // TestCurrenciesPage runs docs/currencies.md from top to bottom.
@@ -20,7 +22,7 @@ func TestCurrenciesPage(t *testing.T) {
 			args[i] = strings.Replace(a, "rates.csv", rates, 1)
 		}
 		r := tradepost(t, d, "", args...)
-		if r.code != exitOK {
+		if r.code != cli.ExitOK {
 			t.Fatalf("%q: %s", args, r.stderr)
 		}
 		out = append(out, r.stdout+r.stderr)
@@ -30,11 +32,11 @@ func TestCurrenciesPage(t *testing.T) {
 	wants(t, out[4], "150.00 EUR")                                                                                                                            // 100 + 100 ÷ 2
 	wants(t, out[5], "2026-01-01", "250.00 EUR")                                                                                                              // 1000 × 0.5 ÷ 2
 
-	again := counted(t, d, exitOK, "exchange_rate", rates)
+	again := counted(t, d, cli.ExitOK, "exchange_rate", rates)
 	if again.Unchanged != 2 {
 		t.Errorf("the second time %+v", again.Counts)
 	}
-	koruna := counted(t, d, exitOK, "exchange_rate", csvIn(t, "date,currency,rate\n2026-01-02,AUD,14.5\n2026-01-02,EUR,25\n"), "--map", "currency=base", "--set", "currency=CZK")
+	koruna := counted(t, d, cli.ExitOK, "exchange_rate", csvIn(t, "date,currency,rate\n2026-01-02,AUD,14.5\n2026-01-02,EUR,25\n"), "--map", "currency=base", "--set", "currency=CZK")
 	if koruna.Created != 2 {
 		t.Errorf("the price of foreign money: %+v", koruna.Counts)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
@@ -47,10 +48,10 @@ func TestCustomerShow(t *testing.T) {
 	}
 	wants(t, ok(t, d, "customer", "show", ana), "Ana Silva (contact", "works at    Acme", "Asked for nets")
 	wants(t, ok(t, d, "customer", "show", acme, "-o", "json"), `"days_late": 11`)
-	if r := tradepost(t, d, "", "customer", "show", "acm"); r.code != exitUsage {
+	if r := tradepost(t, d, "", "customer", "show", "acm"); r.code != cli.ExitUsage {
 		t.Errorf("two customers: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "customer", "show", "nobody"); r.code != exitFailed {
+	if r := tradepost(t, d, "", "customer", "show", "nobody"); r.code != cli.ExitFailed {
 		t.Errorf("no customer: exit %d\n%s", r.code, r.stderr)
 	}
 }

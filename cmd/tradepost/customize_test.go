@@ -12,6 +12,8 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
@@ -57,7 +59,7 @@ func TestCustomizePage(t *testing.T) {
 		t.Errorf("exported\n%s", exported)
 	}
 	other := newDesk(t)
-	if r := tradepost(t, other, exported, "entity", "apply", "-"); r.code != exitOK {
+	if r := tradepost(t, other, exported, "entity", "apply", "-"); r.code != cli.ExitOK {
 		t.Fatalf("another cluster: %s", r.stderr)
 	}
 	if again := ok(t, other, "entity", "export"); again != exported {
@@ -88,7 +90,7 @@ func TestCustomizeRefusals(t *testing.T) {
 		"field add machine x --kind link":                  "needs a target",
 		"field add machine serial_2 --series MAC --max -1": "max",
 	} {
-		if r := tradepost(t, d, "", strings.Fields(line)...); r.code == exitOK || !strings.Contains(r.stderr, want) {
+		if r := tradepost(t, d, "", strings.Fields(line)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %s", line, r.code, r.stderr, want)
 		}
 	}
@@ -102,7 +104,7 @@ func TestCustomizeRefusals(t *testing.T) {
 		"entities: [{name: x}, {name: x}]":                     "names it twice",
 		"entities: [{name: x, fields: [{name: y, max: big}]}]": "want a number of bytes",
 	} {
-		if r := tradepost(t, d, file, "entity", "apply", "-"); r.code == exitOK || !strings.Contains(r.stderr, want) {
+		if r := tradepost(t, d, file, "entity", "apply", "-"); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %s", file, r.code, r.stderr, want)
 		}
 	}
@@ -117,13 +119,13 @@ func TestCustomizeRefusals(t *testing.T) {
 func TestEntityForms(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "entity", "add", "machine", "serial")
-	var all listing[entityText]
+	var all cli.Listing[data.EntityText]
 	must(t, json.Unmarshal([]byte(ok(t, d, "entity", "list", "-o", "json")), &all))
-	i := slices.IndexFunc(all.Items, func(e entityText) bool { return e.Name == "machine" })
+	i := slices.IndexFunc(all.Items, func(e data.EntityText) bool { return e.Name == "machine" })
 	if i < 0 || !all.Items[i].Own || all.Items[i].Fields != 1 {
 		t.Errorf("%+v", all.Items)
 	}
-	var made detail[api.Designed]
+	var made cli.Detail[api.Designed]
 	must(t, json.Unmarshal([]byte(ok(t, d, "field", "add", "machine", "hours", "--kind", "integer", "-o", "json")), &made))
 	if c := made.Item.Changes; len(c) != 1 || c[0].Field != "hours" || made.Item.Version == 0 {
 		t.Errorf("%+v", made)

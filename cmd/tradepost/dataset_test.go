@@ -14,6 +14,9 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 )
 
 // shared is where the public data sets lie that are no part of the repository.
@@ -89,7 +92,7 @@ func runAll(t *testing.T, d *desk, dir string, list [][]string) {
 		}
 		r := tradepost(t, d, "", args...)
 		t.Logf("tradepost %s\n%s", strings.Join(args, " "), r.stdout)
-		if r.code != exitOK {
+		if r.code != cli.ExitOK {
 			t.Fatalf("exit %d\n%s", r.code, r.stderr)
 		}
 	}
@@ -110,7 +113,7 @@ func TestNorthwind(t *testing.T) {
 	}
 	wants(t, ok(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue", "-o", "json"), `"1265793.0395"`)
 	for _, args := range list { // and again: nothing is made twice
-		var again importText
+		var again data.ImportText
 		must(t, json.Unmarshal([]byte(ok(t, d, append(args, "-o", "json")...)), &again))
 		if again.Created+again.Updated+again.Failed > 0 {
 			t.Errorf("a second import: %+v", again)
@@ -216,7 +219,7 @@ func TestOnlineRetail(t *testing.T) {
 			t.Errorf("%s: no revenue of %s in\n%s", country, amount, out)
 		}
 	}
-	if got := counted(t, d, exitOK, append(list[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // again: nothing is made twice
+	if got := counted(t, d, cli.ExitOK, append(list[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // again: nothing is made twice
 		t.Errorf("imported again: %+v", got)
 	}
 }

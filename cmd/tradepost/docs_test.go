@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 // pages are those whose blocks of commands people copy.
@@ -77,7 +79,7 @@ func commandLines(block string) [][]string {
 func accepts(t *testing.T, where string, words []string) {
 	t.Helper()
 	line := "tradepost " + strings.Join(words, " ")
-	if r := tradepost(t, nil, "", append(slices.Clone(words), "--help")...); r.code != exitOK {
+	if r := tradepost(t, nil, "", append(slices.Clone(words), "--help")...); r.code != cli.ExitOK {
 		t.Errorf("%s: %s: %s", where, line, r.stderr)
 		return
 	}
@@ -94,7 +96,7 @@ func accepts(t *testing.T, where string, words []string) {
 
 // hasAnnotation reports whether the command runs though it has others below.
 func hasAnnotation(cmd *cobra.Command) bool {
-	_, ok := cmd.Annotations[runsAlone]
+	_, ok := cmd.Annotations[cli.RunsAlone]
 	return ok
 }
 

@@ -12,9 +12,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
@@ -31,7 +29,7 @@ func examined(t *testing.T, command, settings string) []preflight.Finding {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte(settings), 0o600))
-	var found listing[preflight.Finding]
+	var found cli.Listing[preflight.Finding]
 	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", command, "--config", file, "--dir", dir, "-o", "json").stdout), &found))
 	return found.Items
 }
@@ -52,30 +50,5 @@ func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {
 	found := examined(t, "doctor", fmt.Sprintf("listen: {http: ':%d'}\nweb_cert: %s\nweb_key: %[2]s", server.Listener.Addr().(*net.TCPAddr).Port, cert))
 	if gradeOf(found, "node") != preflight.Good {
 		t.Errorf("%+v", found)
-	}
-}
-
-func TestSymptoms_OfANodeThatIsReady(t *testing.T) {
-	branch := func(r server.ReplicaStatus) server.Status {
-		return server.Status{Ready: true, Sealing: true, ReplicaStatus: &r}
-	}
-	if found := symptoms(branch(server.ReplicaStatus{Connected: true, Lease: &server.LeaseStatus{State: "open"}}), noon); preflight.Worst(found) != preflight.Good {
-		t.Errorf("all is well: %+v", found)
-	}
-	for _, c := range []struct {
-		check string
-		want  preflight.Grade
-		of    server.Status
-	}{
-		{"line to head office", preflight.Warning, branch(server.ReplicaStatus{})},
-		{"line to head office", preflight.Failure, branch(server.ReplicaStatus{Code: crm.CodeFrozen})},
-		{"lease", preflight.Failure, branch(server.ReplicaStatus{Lease: &server.LeaseStatus{State: "read_only"}})},
-		{"data", preflight.Warning, branch(server.ReplicaStatus{Suspect: []crm.TerritoryID{3}})},
-		{"sealed fields", preflight.Warning, server.Status{Ready: true}},
-		{"node 4", preflight.Warning, server.Status{Ready: true, MasterStatus: &server.MasterStatus{Leader: 1, Frozen: []master.Frozen{{Node: 4}}}}},
-	} {
-		if found := symptoms(c.of, noon); gradeOf(found, c.check) != c.want {
-			t.Errorf("want %s about %s, got %+v", c.want, c.check, found)
-		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 func TestDuplicate(t *testing.T) {
@@ -12,7 +14,7 @@ func TestDuplicate(t *testing.T) {
 	create := func(words ...string) (id, told string) {
 		t.Helper()
 		r := tradepost(t, d, "", append([]string{"record", "create", "account", "-o", "json"}, words...)...)
-		var made writtenText
+		var made cli.WrittenText
 		must(t, json.Unmarshal([]byte(r.stdout), &made))
 		return made.Record.ID, r.stderr
 	}
@@ -27,7 +29,7 @@ func TestDuplicate(t *testing.T) {
 	if got := ok(t, d, "duplicate", "list", "account"); !strings.Contains(got, "same phone, same name") {
 		t.Errorf("duplicate list:\n%s", got)
 	}
-	if r := tradepost(t, d, "", "duplicate", "list", "account", "--detailed-exitcode"); r.code != exitAttention {
+	if r := tradepost(t, d, "", "duplicate", "list", "account", "--detailed-exitcode"); r.code != cli.ExitAttention {
 		t.Errorf("exit %d", r.code)
 	}
 	ok(t, d, "duplicate", "merge", "account", double, old, "--take", "name")

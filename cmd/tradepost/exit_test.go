@@ -1,137 +1,24 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
-	"maps"
-	"net"
-	"net/url"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
-
-// codesOf returns the constants of type Code that a package declares.
-func codesOf(t *testing.T, dir, typeName string) map[string]crm.Code {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
-	must(t, err)
-	out := map[string]crm.Code{}
-	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
-		f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-		must(t, err)
-		ast.Inspect(f, func(n ast.Node) bool {
-			v, ok := n.(*ast.ValueSpec)
-			if !ok || len(v.Values) != 1 || len(v.Names) != 1 || !strings.HasPrefix(v.Names[0].Name, "Code") || typeString(v.Type) != typeName {
-				return true
-			}
-			lit, ok := v.Values[0].(*ast.BasicLit)
-			if !ok {
-				return true
-			}
-			s, err := strconv.Unquote(lit.Value)
-			must(t, err)
-			out[v.Names[0].Name] = crm.Code(s)
-			return true
-		})
-	}
-	return out
-}
-
-func typeString(x ast.Expr) string {
-	switch x := x.(type) {
-	case *ast.Ident:
-		return x.Name
-	case *ast.SelectorExpr:
-		return typeString(x.X) + "." + x.Sel.Name
-	}
-	return ""
-}
-
-func TestEveryCodeHasAnExitCode(t *testing.T) {
-	all := codesOf(t, "../../crm", "Code")
-	for _, dir := range []string{"app", "client/api", "server/httpapi"} {
-		maps.Copy(all, codesOf(t, "../../"+dir, "crm.Code"))
-	}
-	if len(all) < 25 {
-		t.Fatalf("only %d codes were found", len(all))
-	}
-	for name, code := range all {
-		if _, ok := exitCodes[code]; !ok {
-			t.Errorf("%s (%s) has no exit code", name, code)
-		}
-		if got := exitCode(fmt.Errorf("wrapped: %w", &crm.Error{Code: code})); got != exitCodes[code] {
-			t.Errorf("%s: exit %d, want %d", code, got, exitCodes[code])
-		}
-	}
-}
-
-func TestExitCodes(t *testing.T) {
-	unreachable := &crm.Error{Code: crm.CodeUnavailable, Err: &net.OpError{Op: "dial", Err: errors.New("connection refused")}}
-	slow := &crm.Error{Code: crm.CodeUnavailable, Err: &url.Error{Op: "Get", Err: context.DeadlineExceeded}}
-	for _, c := range []struct {
-		err  error
-		want int
-	}{
-		{nil, exitOK},
-		{errors.New("a bug"), exitFailed},
-		{attention(true), exitAttention},
-		{attention(false), exitOK},
-		{usage("--flag", "wrong"), exitUsage},
-		{&auth.Error{Code: auth.CodeJoinStringDamaged, Msg: "mistyped"}, exitUsage},
-		{&auth.Error{Code: auth.CodeCertExpired, Msg: "last year"}, exitFailed},
-		{&fs.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}, exitFailed}, // an errno is a net.Error too
-		{&fs.PathError{Op: "open", Path: "x", Err: syscall.EROFS}, exitUsage},
-		{unreachable, exitUnavailable},
-		{&net.OpError{Op: "dial", Err: errors.New("connection refused")}, exitUnavailable},
-		{&crm.Error{Code: crm.CodeNoLeader}, exitUnavailable},
-		{slow, exitDeadline},
-		{context.DeadlineExceeded, exitDeadline},
-		{context.Canceled, exitDeadline},
-		{&crm.Error{Code: crm.CodeTimeout}, exitDeadline},
-		{&crm.Error{Code: crm.CodeUnauthorized}, exitDenied},
-		{&crm.Error{Code: crm.CodeForbidden}, exitDenied},
-	} {
-		if got := exitCode(c.err); got != c.want {
-			t.Errorf("%v: exit %d, want %d", c.err, got, c.want)
-		}
-	}
-}
-
-func TestCodesOfTheMachine(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want crm.Code
-	}{
-		{fmt.Errorf("init: %w", &fs.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}), crm.CodeDiskFull},
-		{&fs.PathError{Op: "open", Path: "x", Err: syscall.EACCES}, crm.CodeInvalid},
-		{&auth.Error{Code: auth.CodeCertMissing}, auth.CodeCertMissing},
-		{&net.DNSError{Name: "hq1"}, crm.CodeUnavailable},
-	} {
-		if got := codeOf(c.err); got != c.want {
-			t.Errorf("%v: %s, want %s", c.err, got, c.want)
-		}
-	}
-}
 
 // TestOnlyMainTouchesTheProcess keeps the commands testable in memory.
 func TestOnlyMainTouchesTheProcess(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	must(t, err)
+	var files []string
+	for _, pattern := range []string{"*.go", "cli/*.go", "cli/*/*.go"} {
+		matches, err := filepath.Glob(pattern)
+		must(t, err)
+		files = append(files, matches...)
+	}
 	for _, name := range files {
 		if name == "main.go" || strings.HasSuffix(name, "_test.go") {
 			continue
@@ -225,7 +112,7 @@ func TestUsageErrors(t *testing.T) {
 	} {
 		r := tradepost(t, d, "", strings.Fields(c.args)...)
 		lines := strings.Split(r.stderr, "\n")
-		if r.code != exitUsage && r.code != exitFailed {
+		if r.code != cli.ExitUsage && r.code != cli.ExitFailed {
 			t.Errorf("tradepost %s: exit %d\n%s", c.args, r.code, r.stderr)
 		}
 		if !strings.HasPrefix(lines[0], "tradepost: ") || !strings.HasSuffix(lines[0], "]") || !strings.Contains(lines[0], c.want) {
@@ -239,7 +126,7 @@ func TestUsageErrors(t *testing.T) {
 
 func TestUnreachable(t *testing.T) {
 	r := tradepost(t, nil, "", "status", "--addr", "127.0.0.1:1")
-	if r.code != exitUnavailable || !strings.Contains(r.stderr, "[unavailable]") || !strings.Contains(r.stderr, "TRADEPOST_ADDR") {
+	if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "[unavailable]") || !strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 	if strings.Count(r.stderr, "is it running") != 1 {
@@ -247,17 +134,17 @@ func TestUnreachable(t *testing.T) {
 	}
 	d := newDesk(t)
 	d.failAt = d.commits + 1
-	if r := tradepost(t, d, "", "record", "create", "account", "name=Acme"); r.code != exitUnavailable || strings.Contains(r.stderr, "TRADEPOST_ADDR") {
+	if r := tradepost(t, d, "", "record", "create", "account", "name=Acme"); r.code != cli.ExitUnavailable || strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("a node that answers is told from one that does not: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "record", "list", "account", "--filter", strings.Repeat("true || ", 20_000)+"true"); r.code != exitFailed || !strings.Contains(r.stderr, "[too_large]") {
+	if r := tradepost(t, d, "", "record", "list", "account", "--filter", strings.Repeat("true || ", 20_000)+"true"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[too_large]") {
 		t.Errorf("a filter that no request carries: exit %d\n%s", r.code, r.stderr)
 	}
 	r = runIn(t, nil, nil, "", "status", "--addr", d.url)
-	if r.code != exitDenied || !strings.Contains(r.stderr, "--token-file") {
+	if r.code != cli.ExitDenied || !strings.Contains(r.stderr, "--token-file") {
 		t.Errorf("without a token: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "status", "--timeout", "1ns"); r.code != exitDeadline {
+	if r := tradepost(t, d, "", "status", "--timeout", "1ns"); r.code != cli.ExitDeadline {
 		t.Errorf("a passed deadline: exit %d\n%s", r.code, r.stderr)
 	}
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 func TestFollowUp(t *testing.T) {
@@ -14,7 +16,7 @@ func TestFollowUp(t *testing.T) {
 
 	made := func(args ...string) string {
 		t.Helper()
-		var w writtenText
+		var w cli.WrittenText
 		must(t, json.Unmarshal([]byte(ok(t, d, append(args, "-o", "json")...)), &w))
 		return w.Record.ID
 	}
@@ -31,15 +33,15 @@ func TestFollowUp(t *testing.T) {
 
 	r := tradepost(t, d, "", "order", "ship", "O-1")
 	wants(t, r.stderr, "nothing of it can be shipped any more")
-	if r.code != exitFailed {
+	if r.code != cli.ExitFailed {
 		t.Errorf("an order that is shipped: exit %d", r.code)
 	}
-	if r := tradepost(t, d, "", "invoice", "credit", "I-1", "--line", "1", "--line", "1=2"); r.code != exitUsage {
+	if r := tradepost(t, d, "", "invoice", "credit", "I-1", "--line", "1", "--line", "1=2"); r.code != cli.ExitUsage {
 		t.Errorf("a line named twice: exit %d", r.code)
 	}
 	ok(t, d, "invoice", "credit", "I-2", "--line", "1-2")
 	for _, line := range []string{"", "2-1", "1-5000"} {
-		if r := tradepost(t, d, "", "invoice", "credit", "I-1", "--line", line); r.code != exitUsage {
+		if r := tradepost(t, d, "", "invoice", "credit", "I-1", "--line", line); r.code != cli.ExitUsage {
 			t.Errorf("--line %q: exit %d", line, r.code)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 )
 
 // csvIn writes a file into a directory of its own.
@@ -37,13 +39,13 @@ func absent(t *testing.T, name string) {
 }
 
 // counted imports and returns what became of the rows.
-func counted(t *testing.T, d *desk, code int, args ...string) importText {
+func counted(t *testing.T, d *desk, code int, args ...string) data.ImportText {
 	t.Helper()
 	r := tradepost(t, d, "", append([]string{"import", "-o", "json"}, args...)...)
 	if r.code != code {
 		t.Fatalf("import %s: exit %d, want %d\n%s%s", strings.Join(args, " "), r.code, code, r.stdout, r.stderr)
 	}
-	var out importText
+	var out data.ImportText
 	must(t, json.Unmarshal([]byte(r.stdout), &out))
 	return out
 }
@@ -67,7 +69,7 @@ func TestImportOnlyWrongRowsFail(t *testing.T) {
 	}
 	b.WriteString("K9,Account 9 again,7,hot,\n,No key,1,,\nK300,Too,many,cells,,\nK301,short\nK302,,1,hot,\n")
 	name := csvIn(t, b.String())
-	got := counted(t, d, exitFailed, "account", name)
+	got := counted(t, d, cli.ExitFailed, "account", name)
 	want := api.Counts{Created: 247, Updated: 1, Failed: 7}
 	if diff := cmp.Diff(want, got.Counts); diff != "" {
 		t.Error(diff)
@@ -85,7 +87,7 @@ func TestImportOnlyWrongRowsFail(t *testing.T) {
 		}
 	}
 	absent(t, name+".import-state")
-	again := counted(t, d, exitFailed, "account", name+".failed.csv") // the short row is whole there, and the reasons are no columns
+	again := counted(t, d, cli.ExitFailed, "account", name+".failed.csv") // the short row is whole there, and the reasons are no columns
 	if again.Failed != 6 || again.Created != 1 || strings.Count(read(t, name+".failed.csv.failed.csv"), "error_line") != 1 {
 		t.Errorf("the file of failed rows: %+v", again)
 	}
@@ -101,7 +103,7 @@ func TestImportBisects(t *testing.T) {
 		fmt.Fprintf(&b, "E%d,P%d,Product %d\n", i, i, i)
 	}
 	name := csvIn(t, b.String())
-	got := counted(t, d, exitFailed, "product", name)
+	got := counted(t, d, cli.ExitFailed, "product", name)
 	if got.Created != 9 || got.Failed != 1 || got.Failures[0].Code != "duplicate_key" || got.Failures[0].Line != 5 {
 		t.Errorf("%+v", got)
 	}
@@ -113,7 +115,7 @@ func TestImportOffline(t *testing.T) {
 	if out := ok(t, d, "import", "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n")); !strings.Contains(out, "await the masters: 2; `tradepost job show 1`") {
 		t.Errorf("the import:\n%s", out)
 	}
-	got := counted(t, d, exitFailed, "account", csvIn(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
+	got := counted(t, d, cli.ExitFailed, "account", csvIn(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
 	if want := (api.Counts{Created: 1, Failed: 1, Pending: 1}); got.Counts != want {
 		t.Errorf("%+v, want %+v", got.Counts, want)
 	}
@@ -135,24 +137,24 @@ func TestImportModes(t *testing.T) {
 	d := newDesk(t)
 	first := csvIn(t, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,\n")
 	second := csvIn(t, "external_id,name,phone\na,Acme,NULL\nB,Bolt,\nC,Cog,\n")
-	if got := counted(t, d, exitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Created: 2}) {
+	if got := counted(t, d, cli.ExitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Created: 2}) {
 		t.Errorf("create: %+v", got)
 	}
-	if got := counted(t, d, exitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Unchanged: 2}) {
+	if got := counted(t, d, cli.ExitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Unchanged: 2}) {
 		t.Errorf("create again: %+v", got)
 	}
-	if got := counted(t, d, exitFailed, "account", second, "--mode", "create", "--dry-run").Counts; got != (api.Counts{Created: 1, Unchanged: 1, Failed: 1}) {
+	if got := counted(t, d, cli.ExitFailed, "account", second, "--mode", "create", "--dry-run").Counts; got != (api.Counts{Created: 1, Unchanged: 1, Failed: 1}) {
 		t.Errorf("create, dry: %+v", got)
 	}
 	absent(t, second+".failed.csv")
-	if got := counted(t, d, exitFailed, "account", second, "--mode", "update").Counts; got != (api.Counts{Updated: 1, Unchanged: 1, Failed: 1}) {
+	if got := counted(t, d, cli.ExitFailed, "account", second, "--mode", "update").Counts; got != (api.Counts{Updated: 1, Unchanged: 1, Failed: 1}) {
 		t.Errorf("update: %+v", got)
 	}
 	out := ok(t, d, "record", "list", "account", "--fields", "external_id,name,phone", "--sort", "name")
 	if strings.Contains(out, "+47") || !strings.Contains(out, "a            Acme") {
 		t.Errorf("NULL does not clear, or the key was not found in another case:\n%s", out)
 	}
-	if got := counted(t, d, exitOK, "account", second).Counts; got != (api.Counts{Created: 1, Unchanged: 2}) {
+	if got := counted(t, d, cli.ExitOK, "account", second).Counts; got != (api.Counts{Created: 1, Unchanged: 2}) {
 		t.Errorf("upsert: %+v", got)
 	}
 	absent(t, second+".failed.csv")
@@ -161,10 +163,10 @@ func TestImportModes(t *testing.T) {
 func TestImportWithoutKey(t *testing.T) {
 	d := newDesk(t)
 	name := csvIn(t, "name\nAcme\nAcme\n")
-	if got := counted(t, d, exitOK, "account", name).Counts; got != (api.Counts{Created: 2}) {
+	if got := counted(t, d, cli.ExitOK, "account", name).Counts; got != (api.Counts{Created: 2}) {
 		t.Errorf("%+v", got)
 	}
-	if got := counted(t, d, exitOK, "account", name).Counts; got != (api.Counts{Unchanged: 2}) {
+	if got := counted(t, d, cli.ExitOK, "account", name).Counts; got != (api.Counts{Unchanged: 2}) {
 		t.Errorf("again: %+v", got)
 	}
 }
@@ -185,16 +187,16 @@ func TestImportResumes(t *testing.T) {
 		d.commits, d.failAt = 0, fail
 		name := csvIn(t, b.String())
 		r := tradepost(t, d, "", "import", "account", name)
-		if r.code != exitUnavailable || !strings.Contains(r.stderr, "--resume") {
+		if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "--resume") {
 			t.Fatalf("cut off at commit %d: exit %d\n%s", fail, r.code, r.stderr)
 		}
 		if fail > 1 {
 			for _, other := range [][]string{{"--mode", "create"}, {"--encoding", "windows-1252"}, {"--delimiter", ","}} {
-				if r := tradepost(t, d, "", append([]string{"import", "account", name, "--resume"}, other...)...); r.code != exitUsage {
+				if r := tradepost(t, d, "", append([]string{"import", "account", name, "--resume"}, other...)...); r.code != cli.ExitUsage {
 					t.Errorf("continued with %s: exit %d", other, r.code)
 				}
 			}
-			got := counted(t, d, exitFailed, "account", name, "--resume").Counts
+			got := counted(t, d, cli.ExitFailed, "account", name, "--resume").Counts
 			if got != (api.Counts{Created: 446, Failed: 4}) {
 				t.Errorf("continued after commit %d: %+v", fail, got)
 			}
@@ -202,7 +204,7 @@ func TestImportResumes(t *testing.T) {
 				t.Errorf("%d lines of failed rows, want 5", n)
 			}
 		}
-		if got := counted(t, d, exitFailed, "account", name).Counts; got.Created+got.Unchanged != 446 || fail > 1 && got.Created > 0 {
+		if got := counted(t, d, cli.ExitFailed, "account", name).Counts; got.Created+got.Unchanged != 446 || fail > 1 && got.Created > 0 {
 			t.Errorf("over again: %+v", got)
 		}
 		if got := figures(t, d, "report", "account"); got != "446" {
@@ -220,24 +222,24 @@ func TestImportResumeRefusesAChangedFile(t *testing.T) {
 	}
 	name := csvIn(t, b.String())
 	d.commits, d.failAt = 0, 2
-	if r := tradepost(t, d, "", "import", "account", name); r.code != exitUnavailable {
+	if r := tradepost(t, d, "", "import", "account", name); r.code != cli.ExitUnavailable {
 		t.Fatalf("exit %d", r.code)
 	}
 	must(t, os.WriteFile(name, []byte(b.String()+"K151,More\n"), 0o600))
 	r := tradepost(t, d, "", "import", "account", name, "--resume")
-	if r.code != exitUsage || !strings.Contains(r.stderr, "has changed") {
+	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, "has changed") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "import", "account", csvIn(t, "name\nAcme\n"), "--resume"); r.code != exitOK && !strings.Contains(r.stderr, "has changed") {
+	if r := tradepost(t, d, "", "import", "account", csvIn(t, "name\nAcme\n"), "--resume"); r.code != cli.ExitOK && !strings.Contains(r.stderr, "has changed") {
 		t.Errorf("another file of that name: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
 func TestImportLinks(t *testing.T) {
 	d := newDesk(t)
-	counted(t, d, exitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\nC,Bolt\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\nC,Bolt\n"))
 	name := csvIn(t, "external_id,last_name,Company\n1,Nansen,Acme\n2,Amundsen,Bolt\n3,Sverdrup,Nobody\n4,Hansen,\n")
-	got := counted(t, d, exitFailed, "contact", name, "--map", "Company=account.name")
+	got := counted(t, d, cli.ExitFailed, "contact", name, "--map", "Company=account.name")
 	if got.Created != 2 || got.Failed != 2 {
 		t.Errorf("%+v", got)
 	}
@@ -248,10 +250,10 @@ func TestImportLinks(t *testing.T) {
 		}
 	}
 	company := csvIn(t, "external_id,last_name,company\nA,Berg,Corner\n")
-	if got := counted(t, d, exitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
+	if got := counted(t, d, cli.ExitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
 		t.Errorf("a number by itself makes no company: %+v", got)
 	}
-	if got := counted(t, d, exitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").Counts; got != (api.Counts{Created: 1, Linked: 1}) {
+	if got := counted(t, d, cli.ExitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").Counts; got != (api.Counts{Created: 1, Linked: 1}) {
 		t.Errorf("what the message says to do: %+v", got)
 	}
 }
@@ -259,12 +261,12 @@ func TestImportLinks(t *testing.T) {
 // The list of a fair has people whom the branch knows, under numbers of its own.
 func TestImportFindsWhoIsThere(t *testing.T) {
 	d := newDesk(t)
-	counted(t, d, exitOK, "contact", csvIn(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
+	counted(t, d, cli.ExitOK, "contact", csvIn(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
 	fair := csvIn(t, "external_id,first_name,last_name,email\nF1,ANA,Silva,Ana@example.com\nF2,Eva,Dias,eva@example.com\n")
-	if got := counted(t, d, exitOK, "contact", fair, "--skip-doubles"); got.Counts != (api.Counts{Created: 1, Skipped: 1}) {
+	if got := counted(t, d, cli.ExitOK, "contact", fair, "--skip-doubles"); got.Counts != (api.Counts{Created: 1, Skipped: 1}) {
 		t.Errorf("left out: %+v", got)
 	}
-	if got := counted(t, d, exitOK, "contact", fair); got.Counts != (api.Counts{Created: 1, Unchanged: 1, Alike: 1}) {
+	if got := counted(t, d, cli.ExitOK, "contact", fair); got.Counts != (api.Counts{Created: 1, Unchanged: 1, Alike: 1}) {
 		t.Errorf("told of: %+v", got)
 	}
 }
@@ -273,18 +275,18 @@ func TestImportFindsWhoIsThere(t *testing.T) {
 func TestImportLinksWithinAFile(t *testing.T) {
 	d := newDesk(t)
 	name := csvIn(t, "external_id,name,parent,Owned by\nA,Acme,,\nB,Bolt,A,\nC,Cog,B,\nD,Dock,,cog\n")
-	if got := counted(t, d, exitOK, "account", name, "--map", "Owned by=").Counts; got != (api.Counts{Created: 4}) {
+	if got := counted(t, d, cli.ExitOK, "account", name, "--map", "Owned by=").Counts; got != (api.Counts{Created: 4}) {
 		t.Errorf("by key: %+v", got)
 	}
-	if got := counted(t, newDesk(t), exitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").Counts; got != (api.Counts{Created: 4}) {
+	if got := counted(t, newDesk(t), cli.ExitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").Counts; got != (api.Counts{Created: 4}) {
 		t.Errorf("by name: %+v", got)
 	}
 }
 
 func TestImportAddresses(t *testing.T) {
 	d := newDesk(t)
-	counted(t, d, exitOK, "account", csvIn(t, "external_id;name;Street;City;Zip;Country\nA;Acme;Karl Johans gate 1;Oslo;0154;Norway\n"))
-	counted(t, d, exitOK, "account", csvIn(t, "external_id,City\nA,Bergen\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id;name;Street;City;Zip;Country\nA;Acme;Karl Johans gate 1;Oslo;0154;Norway\n"))
+	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,City\nA,Bergen\n"))
 	out := ok(t, d, "record", "list", "account", "--fields", "billing_address")
 	if !strings.Contains(out, "Karl Johans gate 1, 0154 Bergen, Norway") {
 		t.Errorf("the other parts of the address are gone:\n%s", out)
@@ -307,16 +309,16 @@ func TestExportRoundTrip(t *testing.T) {
 	if lines := ok(t, d, "export", "account", "-o", "json"); strings.Count(lines, "\n") != 1 || !json.Valid([]byte(lines)) {
 		t.Errorf("no JSON line:\n%s", lines)
 	}
-	if got := counted(t, d, exitOK, "account", csvIn(t, safe)).Counts; got != (api.Counts{Unchanged: 1}) {
+	if got := counted(t, d, cli.ExitOK, "account", csvIn(t, safe)).Counts; got != (api.Counts{Unchanged: 1}) {
 		t.Errorf("the same node takes its export as a change: %+v", got)
 	}
 	other := newDesk(t)
-	counted(t, other, exitOK, "account", csvIn(t, safe))
+	counted(t, other, cli.ExitOK, "account", csvIn(t, safe))
 	if got := ok(t, other, "export", "account"); got != safe {
 		t.Errorf("another node: %s", cmp.Diff(safe, got))
 	}
 	byID := ok(t, d, "export", "account", "--fields", "id,name,phone")
-	if got := counted(t, d, exitOK, "account", csvIn(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").Counts; got != (api.Counts{Updated: 1}) {
+	if got := counted(t, d, cli.ExitOK, "account", csvIn(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").Counts; got != (api.Counts{Updated: 1}) {
 		t.Errorf("by id: %+v", got)
 	}
 }
@@ -341,7 +343,7 @@ func TestFormulasAreGuarded(t *testing.T) {
 		raw, err := json.Marshal(map[string]string{"name": text})
 		must(t, err)
 		r := tradepost(t, d, string(raw), "record", "create", "account", "--json", "-")
-		if r.code != exitOK {
+		if r.code != cli.ExitOK {
 			continue // a control character: no field takes it
 		}
 	}
@@ -361,11 +363,11 @@ func TestFormulasAreGuarded(t *testing.T) {
 // What an import did is taken back, and what it has done since it was stopped goes on.
 func TestJobCommands(t *testing.T) {
 	d := newDesk(t)
-	got := counted(t, d, exitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n"))
+	got := counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n"))
 	if out := ok(t, d, "job", "list"); !strings.Contains(out, "done") || !strings.Contains(out, "file.csv") {
 		t.Errorf("the list:\n%s", out)
 	}
-	if r := tradepost(t, d, "", "job", "undo", "1", "--no-input"); r.code != exitUsage {
+	if r := tradepost(t, d, "", "job", "undo", "1", "--no-input"); r.code != cli.ExitUsage {
 		t.Errorf("taken back without being asked: exit %d", r.code)
 	}
 	if out := ok(t, d, "job", "undo", fmt.Sprint(got.Job), "--yes"); !strings.Contains(out, "2 deleted") {
@@ -375,12 +377,12 @@ func TestJobCommands(t *testing.T) {
 		t.Errorf("%s accounts are left", n)
 	}
 	for _, args := range [][]string{{"cancel", "1"}, {"resume", "1"}, {"undo", "1", "--yes"}, {"show", "one"}} {
-		if r := tradepost(t, d, "", append([]string{"job"}, args...)...); r.code != exitUsage {
+		if r := tradepost(t, d, "", append([]string{"job"}, args...)...); r.code != cli.ExitUsage {
 			t.Errorf("job %s: exit %d\n%s", strings.Join(args, " "), r.code, r.stderr)
 		}
 	}
 	ok(t, d, "job", "remove", "1")
-	if r := tradepost(t, d, "", "job", "show", "1"); r.code != exitFailed {
+	if r := tradepost(t, d, "", "job", "show", "1"); r.code != cli.ExitFailed {
 		t.Errorf("a job that is not there: exit %d", r.code)
 	}
 }
@@ -400,7 +402,7 @@ func TestImportGuesses(t *testing.T) {
 		{"external_id,account,Date,Total,Ship to\n1,A,2026-04-03,1,M\xfcnster\n", "2026-04-03", "1 EUR", "windows-1252", nil},
 	} {
 		r := tradepost(t, d, "", append([]string{"import", "order", csvIn(t, c.content), "--currency", "EUR"}, c.args...)...)
-		if r.code != exitOK || (c.note == "") != (r.stderr == "") || !strings.Contains(r.stderr, c.note) {
+		if r.code != cli.ExitOK || (c.note == "") != (r.stderr == "") || !strings.Contains(r.stderr, c.note) {
 			t.Errorf("%q: exit %d\n%s%s", c.content, r.code, r.stdout, r.stderr)
 		}
 		out := ok(t, d, "export", "order", "--fields", "order_date,total", "--filter", `external_id == "1"`)
@@ -418,18 +420,18 @@ func TestWorkbookRoundTrip(t *testing.T) {
 	ok(t, d, "record", "create", "activity", "external_id=x", "kind=call", "at=2026-11-21T09:00:01Z", "done=true")
 	for _, entity := range []string{"account", "order", "activity"} {
 		name := fileIn(t, "export.xlsx", ok(t, d, "export", entity, "--format", "xlsx"))
-		if got := counted(t, d, exitOK, entity, name).Counts; got != (api.Counts{Unchanged: 1}) {
+		if got := counted(t, d, cli.ExitOK, entity, name).Counts; got != (api.Counts{Unchanged: 1}) {
 			t.Errorf("%s: the same node takes its export as a change: %+v", entity, got)
 		}
 		if entity == "order" { // its account is another record there
 			continue
 		}
-		counted(t, other, exitOK, entity, name)
+		counted(t, other, cli.ExitOK, entity, name)
 		if diff := cmp.Diff(ok(t, d, "export", entity), ok(t, other, "export", entity)); diff != "" {
 			t.Errorf("%s at another node: %s", entity, diff)
 		}
 	}
-	if r := tradepost(t, d, "", "import", "account", fileIn(t, "a.xlsx", "PK\x03\x04 half of xl/workbook.xml")); r.code != exitUsage || !strings.Contains(r.stderr, "not a workbook") {
+	if r := tradepost(t, d, "", "import", "account", fileIn(t, "a.xlsx", "PK\x03\x04 half of xl/workbook.xml")); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "not a workbook") {
 		t.Errorf("no workbook: exit %d\n%s", r.code, r.stderr)
 	}
 	if lines := ok(t, d, "export", "account", "--format", "jsonl", "--fields", "name"); !strings.Contains(lines, `"name":"=1+1"`) {

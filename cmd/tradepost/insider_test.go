@@ -11,6 +11,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -43,11 +44,11 @@ func TestEmergencyLife(t *testing.T) {
 	}
 	ana := d.watched(t)
 	asked := ana("emergency", "ask", "service", "Rui is ill", "--ticket", "4711", "--minutes", "30")
-	if asked.code != exitOK {
+	if asked.code != cli.ExitOK {
 		t.Fatalf("exit %d\n%s", asked.code, asked.stderr)
 	}
 	id := strings.Fields(asked.stdout)[1]
-	if r := ana("emergency", "approve", id); r.code != exitDenied {
+	if r := ana("emergency", "approve", id); r.code != cli.ExitDenied {
 		t.Errorf("approved by who has asked: exit %d\n%s", r.code, r.stdout)
 	}
 	ok(t, d, "emergency", "approve", id)
@@ -57,7 +58,7 @@ func TestEmergencyLife(t *testing.T) {
 
 	ana("record", "list", "emergency")
 	wants(t, ok(t, d, "insider", "list"), "ana@example.com", "nothing")
-	if r := tradepost(t, d, "", "insider", "lift", "ana@example.com"); r.code != exitFailed || !strings.Contains(r.stderr, "holds nobody up") {
+	if r := tradepost(t, d, "", "insider", "lift", "ana@example.com"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "holds nobody up") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }
@@ -82,7 +83,7 @@ func TestInsider_NobodyMeetsItAtWork(t *testing.T) {
 		d.mu.Unlock()
 		do := func(args ...string) {
 			t.Helper()
-			if r := ana(args...); r.code != exitOK {
+			if r := ana(args...); r.code != cli.ExitOK {
 				t.Fatalf("hour %d, %v: exit %d\n%s", hour, args, r.code, r.stderr)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 )
 
@@ -29,10 +30,10 @@ func TestKeys(t *testing.T) {
 	if err := ring.Bring(strings.NewReader(out), strings.NewReader(other.String()), nil); err == nil {
 		t.Error("another identity opens the export")
 	}
-	if r := tradepost(t, d, "", "key", "export", "--to", "age1nobody"); r.code != exitFailed && r.code != exitUsage || !strings.Contains(r.stderr, "age-keygen") {
+	if r := tradepost(t, d, "", "key", "export", "--to", "age1nobody"); r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
 		t.Errorf("%d %s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != exitUsage {
+	if r := tradepost(t, d, "", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != cli.ExitUsage {
 		t.Errorf("%d %s", r.code, r.stderr)
 	}
 }
@@ -46,11 +47,11 @@ func TestNodeDecommission(t *testing.T) {
 	var sites struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "list", "site", "-o", "json")), &sites))
 	ok(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // which the node has not heard
-	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != exitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
+	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
 		t.Errorf("a node that is not drained: %+v", r)
 	}
 	wants(t, ok(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is refused")
-	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == exitOK {
+	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == cli.ExitOK {
 		t.Errorf("removed twice: %s", r.stdout)
 	}
 	wants(t, ok(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is refused", "lisbon", "iberia, nordic", "new password", "key export") // as it turns out later
@@ -65,7 +66,7 @@ func TestRecordReveal(t *testing.T) {
 	var list struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "list", "contact", "-o", "json")), &list))
 	contact := list.Items[0].ID
-	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious"); r.code == exitOK || !strings.Contains(r.stderr, "reveals nothing") {
+	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious"); r.code == cli.ExitOK || !strings.Contains(r.stderr, "reveals nothing") {
 		t.Errorf("%d %s%s", r.code, r.stdout, r.stderr)
 	}
 	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "last_name", "--reason", "curious"); !strings.Contains(r.stderr, "not sealed") {
@@ -78,12 +79,12 @@ func TestFieldAdd_Sealed(t *testing.T) {
 	ok(t, d, "field", "add", "contact", "passport", "--kind", "sealed", "--indexed")
 	wants(t, ok(t, d, "entity", "show", "contact"), "passport", "sealed")
 	for _, flag := range []string{"--unique", "--search"} {
-		if r := tradepost(t, d, "", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == exitOK || !strings.Contains(r.stderr, "sealed, so it cannot be unique") {
+		if r := tradepost(t, d, "", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == cli.ExitOK || !strings.Contains(r.stderr, "sealed, so it cannot be unique") {
 			t.Errorf("%s: %d %s", flag, r.code, r.stderr)
 		}
 	}
 	for _, command := range []string{"report contact --group passport", "record list contact --sort passport", `record list contact --filter passport.contains("1")`} {
-		if r := tradepost(t, d, "", strings.Fields(command)...); r.code == exitOK || !strings.Contains(r.stderr, "sealed") {
+		if r := tradepost(t, d, "", strings.Fields(command)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, "sealed") {
 			t.Errorf("%s: %d %s", command, r.code, r.stderr)
 		}
 	}

@@ -1,11 +1,8 @@
 // Command tradepost runs a node of a Tradepost cluster, and is the command line
 // for its admins and for scripts.
 //
-// The package is main.go and one file a noun. Only main.go touches the process:
-// a command sees its arguments, streams, environment and files through a world,
-// so that the commands run in memory in a test. Data goes to standard output and
-// nothing else does; what is for people's eyes only goes to standard error.
-// exit.go has the one table of error codes and exit codes.
+// Only main.go touches the process. commands.go lists the commands, which are in
+// the subpackages of package cli.
 package main
 
 import (
@@ -19,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 // version is set with -ldflags "-X main.version=…"; see programVersion.
@@ -32,15 +31,15 @@ func mainCode() int {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	zone := localZone()
-	w := &world{
-		stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr,
-		hidden:   func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
-		stdinTTY: terminal(os.Stdin), stdoutTTY: terminal(os.Stdout), stderrTTY: terminal(os.Stderr),
-		lookup: os.LookupEnv, now: func() time.Time { return time.Now().In(zone) },
-		open:     func(name string) (file, error) { return os.Open(name) },
-		create:   func(name string) (file, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
-		readFile: os.ReadFile, remove: os.Remove, mkdirAll: os.MkdirAll, writeFile: os.WriteFile, exit: os.Exit,
-		restartable: restartable, restart: restart,
+	w := &cli.World{
+		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+		Hidden:   func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
+		StdinTTY: terminal(os.Stdin), StdoutTTY: terminal(os.Stdout), StderrTTY: terminal(os.Stderr),
+		Lookup: os.LookupEnv, Now: func() time.Time { return time.Now().In(zone) },
+		Open:     func(name string) (cli.File, error) { return os.Open(name) },
+		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
+		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
+		Restartable: restartable, Restart: restart,
 	}
 	return run(ctx, w, os.Args[1:])
 }

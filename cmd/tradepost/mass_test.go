@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 )
 
 // contains demands that a command's output holds each of the words.
@@ -31,10 +34,10 @@ func TestMassUpdate_FromAViewToItsUndo(t *testing.T) {
 
 	change := []string{"mass", "update", "account", "--view", "Mines", "tags+=dug,deep", "tags-=old", "description=hole"}
 	contains(t, ok(t, d, append(change, "--dry-run")...), "3 records found, such as Alta, Bolt, Coal")
-	if r := tradepost(t, d, "", change...); r.code != exitUsage || !strings.Contains(r.stderr, "--yes") {
+	if r := tradepost(t, d, "", change...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "--yes") {
 		t.Errorf("without being asked: exit %d, %s", r.code, r.stderr)
 	}
-	var done massText
+	var done data.MassText
 	must(t, json.Unmarshal([]byte(ok(t, d, append(change, "--yes", "-o", "json")...)), &done))
 	if done.Changed != 3 || done.ID == "" {
 		t.Fatalf("%+v", done)
@@ -45,7 +48,7 @@ func TestMassUpdate_FromAViewToItsUndo(t *testing.T) {
 	contains(t, ok(t, d, "mass", "undo", done.ID), "3 records put back, 0 things left alone")
 	contains(t, ok(t, d, "tag", "list", "account"), "old        3")
 	for _, arg := range []string{"name+=x", "tags+=", "tags-= ,"} {
-		if r := tradepost(t, d, "", "mass", "update", "account", arg, "--yes"); r.code != exitUsage {
+		if r := tradepost(t, d, "", "mass", "update", "account", arg, "--yes"); r.code != cli.ExitUsage {
 			t.Errorf("%s: exit %d, %s", arg, r.code, r.stderr)
 		}
 	}
@@ -56,7 +59,7 @@ func TestMassUpdate_FromAViewToItsUndo(t *testing.T) {
 
 func TestRecycleBinHistoryAndUndo(t *testing.T) {
 	d := newDesk(t)
-	var made writtenText
+	var made cli.WrittenText
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "create", "account", "name=Acme", "-o", "json")), &made))
 	id := made.Record.ID
 	ok(t, d, "record", "update", "account", id, "name=Acme Lda")

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 func TestMetricsCommands(t *testing.T) {
@@ -13,14 +15,14 @@ func TestMetricsCommands(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"catalogue", "Outbox"}, exitOK, "tradepost_outbox_rejected_total{reason}  counter, at replica"},
-		{[]string{"catalogue", "-o", "json"}, exitOK, `"schema_version"`},
-		{[]string{"rules"}, exitOK, string(readFile(t, "../../configs/prometheus/alerts.yaml"))},
-		{[]string{"rules", "--runbooks", "alerts.md"}, exitUsage, "not the URL"},
-		{[]string{"dashboard", "wan"}, exitOK, string(readFile(t, "../../configs/grafana/tradepost-wan.json"))},
-		{[]string{"dashboard", "van"}, exitUsage, "fleet, site, masters, wan, crm"},
-		{[]string{"dashboard"}, exitUsage, "--to DIR"},
-		{[]string{"dashboard", "--to", dir}, exitOK, "tradepost-crm.json"},
+		{[]string{"catalogue", "Outbox"}, cli.ExitOK, "tradepost_outbox_rejected_total{reason}  counter, at replica"},
+		{[]string{"catalogue", "-o", "json"}, cli.ExitOK, `"schema_version"`},
+		{[]string{"rules"}, cli.ExitOK, string(readFile(t, "../../configs/prometheus/alerts.yaml"))},
+		{[]string{"rules", "--runbooks", "alerts.md"}, cli.ExitUsage, "not the URL"},
+		{[]string{"dashboard", "wan"}, cli.ExitOK, string(readFile(t, "../../configs/grafana/tradepost-wan.json"))},
+		{[]string{"dashboard", "van"}, cli.ExitUsage, "fleet, site, masters, wan, crm"},
+		{[]string{"dashboard"}, cli.ExitUsage, "--to DIR"},
+		{[]string{"dashboard", "--to", dir}, cli.ExitOK, "tradepost-crm.json"},
 	} {
 		if r := tradepost(t, nil, "", append([]string{"metrics"}, c.args...)...); r.code != c.code || !strings.Contains(r.stdout+r.stderr, c.want) {
 			t.Errorf("%v: exit %d: %.300s%s", c.args, r.code, r.stdout, r.stderr)

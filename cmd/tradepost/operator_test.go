@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
 	"github.com/tradepost-crm/tradepost/test/leakscan"
@@ -63,21 +64,21 @@ func TestOperator(t *testing.T) {
 		exit int
 		says string
 	}{
-		{"operator autopilot state --detailed-exitcode", exitOK, "1 of 1 voter healthy, failure tolerance 0"},
-		{"operator autopilot set --stabilization 42s", exitOK, "42s"},
-		{"operator autopilot set --max-trailing 777", exitOK, "42s"},
-		{"operator autopilot set --min-quorum 1", exitUsage, "min_quorum"},
-		{"operator autopilot set", exitUsage, "say what"},
-		{"operator autopilot get", exitOK, "777"},
-		{"node promote 1", exitOK, "promoted"},
-		{"node demote 1 --yes", exitFailed, "lose their quorum"},
-		{"node demote 7", exitFailed, "no such node"},
-		{"upgrade hold", exitOK, "held"},
-		{"upgrade status", exitOK, "holds"},
-		{"upgrade hold --release --yes", exitOK, "not held"},
-		{"upgrade rollback", exitFailed, "it is final"},
-		{"upgrade finalize -o json", exitOK, `"held": false`},
-		{"operator raft recover", exitUsage, "two clusters"},
+		{"operator autopilot state --detailed-exitcode", cli.ExitOK, "1 of 1 voter healthy, failure tolerance 0"},
+		{"operator autopilot set --stabilization 42s", cli.ExitOK, "42s"},
+		{"operator autopilot set --max-trailing 777", cli.ExitOK, "42s"},
+		{"operator autopilot set --min-quorum 1", cli.ExitUsage, "min_quorum"},
+		{"operator autopilot set", cli.ExitUsage, "say what"},
+		{"operator autopilot get", cli.ExitOK, "777"},
+		{"node promote 1", cli.ExitOK, "promoted"},
+		{"node demote 1 --yes", cli.ExitFailed, "lose their quorum"},
+		{"node demote 7", cli.ExitFailed, "no such node"},
+		{"upgrade hold", cli.ExitOK, "held"},
+		{"upgrade status", cli.ExitOK, "holds"},
+		{"upgrade hold --release --yes", cli.ExitOK, "not held"},
+		{"upgrade rollback", cli.ExitFailed, "it is final"},
+		{"upgrade finalize -o json", cli.ExitOK, `"held": false`},
+		{"operator raft recover", cli.ExitUsage, "two clusters"},
 	} {
 		if r := tradepost(t, d, "", strings.Fields(step.line)...); r.code != step.exit || !strings.Contains(r.stdout+r.stderr, step.says) {
 			t.Errorf("%s: want exit %d and %q, got %+v", step.line, step.exit, step.says, r)
@@ -87,13 +88,13 @@ func TestOperator(t *testing.T) {
 	wants(t, ok(t, d, "operator", "gossip", "list"), "primary", "installed")
 	wants(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "on its way already")
 	before := ok(t, d, "cert", "list")
-	var rotated listing[api.Certificate]
+	var rotated cli.Listing[api.Certificate]
 	must(t, json.Unmarshal([]byte(ok(t, d, "cert", "rotate", "-o", "json")), &rotated))
 	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(ok(t, d, "cert", "list"), serial) {
 		t.Errorf("serial %s after\n%s", serial, before)
 	}
-	late := func(w *world) { w.now = func() time.Time { return rotated.Items[0].Ends.Add(-time.Hour) } }
-	if r := runIn(t, d, late, "", "cert", "list", "--detailed-exitcode"); r.code != exitAttention {
+	late := func(w *cli.World) { w.Now = func() time.Time { return rotated.Items[0].Ends.Add(-time.Hour) } }
+	if r := runIn(t, d, late, "", "cert", "list", "--detailed-exitcode"); r.code != cli.ExitAttention {
 		t.Errorf("an hour before a certificate ends: %+v", r)
 	}
 	t.Run("debug", func(t *testing.T) { testCanaries(t, d, dir) })

@@ -11,13 +11,14 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
 // made creates a record and returns its id.
 func made(t *testing.T, d *desk, words ...string) string {
 	t.Helper()
-	var w writtenText
+	var w cli.WrittenText
 	must(t, json.Unmarshal([]byte(ok(t, d, append([]string{"record", "create", "-o", "json"}, words...)...)), &w))
 	return w.Record.ID
 }
@@ -60,7 +61,7 @@ func TestPersonLife(t *testing.T) {
 	r := tradepost(t, d, "", "person", "erase", person)
 	wants(t, r.stdout, "contact:"+anna, "named", "kept", "cleaned", "erased", "2036-01-05")
 	wants(t, r.stderr, "Nothing is erased yet", "the case is open", "the invoice is not paid")
-	if r := tradepost(t, d, "", "person", "erase", person, "--reason", "asked", "--confirm"); r.code == exitOK {
+	if r := tradepost(t, d, "", "person", "erase", person, "--reason", "asked", "--confirm"); r.code == cli.ExitOK {
 		t.Error("it is erased while a case is open")
 	}
 	ok(t, d, "record", "update", "case", complaint, "status=closed")
@@ -69,7 +70,7 @@ func TestPersonLife(t *testing.T) {
 	if len(done.Item.Erasures) != 1 {
 		t.Fatalf("%+v", done.Item)
 	}
-	if r := tradepost(t, d, "", "person", "receipt", anna); r.code == exitOK || !strings.Contains(r.stderr, "this is no erasure") {
+	if r := tradepost(t, d, "", "person", "receipt", anna); r.code == cli.ExitOK || !strings.Contains(r.stderr, "this is no erasure") {
 		t.Errorf("a receipt of the person: exit %d\n%s", r.code, r.stderr)
 	}
 	all := ok(t, d, "record", "list", "account", "--fields", "name,description") + ok(t, d, "record", "get", "account", acme) + ok(t, d, "record", "deleted") +
@@ -91,7 +92,7 @@ func TestPersonLife(t *testing.T) {
 	must(t, os.WriteFile(receipt, []byte(text), 0o600))
 	wants(t, ok(t, nil, "person", "receipt", "--verify", receipt, "--ca", ca), "signed by spiffe://shop/", "pending")
 	must(t, os.WriteFile(receipt, []byte(strings.Replace(text, "has not said yet that it has forgotten", "has forgotten", 1)), 0o600))
-	if r := tradepost(t, nil, "", "person", "receipt", "--verify", receipt, "--ca", ca); r.code == exitOK {
+	if r := tradepost(t, nil, "", "person", "receipt", "--verify", receipt, "--ca", ca); r.code == cli.ExitOK {
 		t.Error("a receipt that was changed is taken")
 	}
 	wants(t, ok(t, d, "person", "retention"), "Closed cases", "anonymise", "no")
@@ -109,13 +110,13 @@ func TestPerson_WhoMay(t *testing.T) {
 		tradepost(t, d, "gravel umbrella sonata\n", "user", "password", role+"@example.com")
 		token := filepath.Join(t.TempDir(), "token")
 		must(t, os.WriteFile(token, []byte(ok(t, d, "user", "token", role+"@example.com")), 0o600))
-		if r := tradepost(t, d, "", "person", "export", "contact:"+anna, "--token-file", token); may && (r.code != exitDenied || !strings.Contains(r.stderr, d.url+"/signin")) {
+		if r := tradepost(t, d, "", "person", "export", "contact:"+anna, "--token-file", token); may && (r.code != cli.ExitDenied || !strings.Contains(r.stderr, d.url+"/signin")) {
 			t.Errorf("%s has proved nothing yet: exit %d\n%s", role, r.code, r.stderr)
 		}
 		signIn(t, d, `{"email":"`+role+`@example.com","password":"gravel umbrella sonata"}`)
 		for _, words := range [][]string{{"find", "anna xylander"}, {"export", "contact:" + anna}, {"erase", "contact:" + anna}, {"retention"}} {
 			r := tradepost(t, d, "", slices.Concat([]string{"person"}, words, []string{"--token-file", token})...)
-			if (r.code == exitOK) != may {
+			if (r.code == cli.ExitOK) != may {
 				t.Errorf("%s: person %s: exit %d\n%s", role, words[0], r.code, r.stderr)
 			}
 		}

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
-	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 func TestPlacement_PrintsWhatTheDocsShow(t *testing.T) {
@@ -36,27 +33,8 @@ func TestPlacement_WarnsOfAnEditedPlan(t *testing.T) {
 	must(t, err)
 	for _, args := range [][]string{{"placement", "show", "-", "-o", "json"}, {"placement", "diff", name, "-"}} {
 		r := tradepost(t, nil, strings.Replace(string(text), "EUR", "USD", 1), args...)
-		if r.code != exitOK || strings.Count(r.stderr, "was changed") != 1 || !strings.Contains(r.stderr, "in: currency") {
+		if r.code != cli.ExitOK || strings.Count(r.stderr, "was changed") != 1 || !strings.Contains(r.stderr, "in: currency") {
 			t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
 		}
-	}
-}
-
-func TestPlacement_ExplainsPinAndGapWithoutAnotherPlan(t *testing.T) {
-	var out bytes.Buffer
-	showReason(&out, planfile.Reason{In: true, Pinned: true, Gap: 0.1}, "EUR")
-	if text := out.String(); !strings.Contains(text, "pinned") || !strings.Contains(text, "10.00 %") {
-		t.Error(text)
-	}
-}
-
-func TestPlacement_AnInterruptBlamesNoLimit(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	var out bytes.Buffer
-	c := &cli{world: &world{stderr: &out}}
-	c.complain(nil, planningError(ctx, "fleet.yaml", placement.ErrUndecided))
-	if got := out.String(); got != "tradepost: interrupted [timeout]\n" {
-		t.Error(got)
 	}
 }

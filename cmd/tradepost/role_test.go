@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
@@ -28,7 +29,7 @@ func TestRoleLife(t *testing.T) {
 	as := func(words ...string) result {
 		return tradepost(t, d, "", append(slices.Clone(words), "--token-file", token)...)
 	}
-	if r := as("record", "list", "account", "--fields", "name,rating"); r.code != exitOK {
+	if r := as("record", "list", "account", "--fields", "name,rating"); r.code != cli.ExitOK {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	} else {
 		wants(t, r.stdout, "Acme", "hot")
@@ -36,7 +37,7 @@ func TestRoleLife(t *testing.T) {
 	refused := func(want string, words ...string) {
 		t.Helper()
 		r := as(words...)
-		if r.code == exitOK {
+		if r.code == cli.ExitOK {
 			t.Errorf("%v is done", words)
 		}
 		wants(t, r.stderr, want)
@@ -49,13 +50,13 @@ func TestRoleLife(t *testing.T) {
 	person := strings.Fields(ok(t, d, "record", "create", "contact", "last_name=Costa", "account="+acme))[1]
 	customer := filepath.Join(t.TempDir(), "customer.token")
 	must(t, os.WriteFile(customer, []byte(ok(t, d, "customer", "token", person)), 0o600))
-	if r := tradepost(t, d, "", "record", "list", "account", "--token-file", customer); r.code != exitOK || !strings.Contains(r.stdout, "Acme") || strings.Contains(r.stdout, "5000") {
+	if r := tradepost(t, d, "", "record", "list", "account", "--token-file", customer); r.code != cli.ExitOK || !strings.Contains(r.stdout, "Acme") || strings.Contains(r.stdout, "5000") {
 		t.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	ok(t, d, "customer", "token", person, "--end")
 
 	ok(t, d, "role", "set", "interns", "account", "--hide", "")
-	if r := as("record", "list", "account", "--filter", "annual_revenue > 1"); r.code != exitOK {
+	if r := as("record", "list", "account", "--filter", "annual_revenue > 1"); r.code != cli.ExitOK {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 	ok(t, d, "user", "edit", "ana@example.com", "--active=false")

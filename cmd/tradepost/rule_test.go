@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 func TestRuleLife(t *testing.T) {
@@ -21,10 +22,10 @@ func TestRuleLife(t *testing.T) {
 	wants(t, ok(t, d, "rule", "show", "won"), "A sale that is won has an amount", "active      true")
 
 	r := tradepost(t, d, "", "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
-	if r.code != exitFailed || !strings.Contains(r.stderr, "amount: A sale that is won has an amount") {
+	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "amount: A sale that is won has an amount") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "rule", "test", "won", "--detailed-exitcode"); r.code != exitAttention {
+	if r := tradepost(t, d, "", "rule", "test", "won", "--detailed-exitcode"); r.code != cli.ExitAttention {
 		t.Errorf("a rule that a record breaks: exit %d", r.code)
 	}
 	wants(t, ok(t, d, "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
@@ -43,18 +44,18 @@ func TestRuleLife(t *testing.T) {
 	ok(t, d, "rule", "edit", "next", "--expression", `"phone " + name`)
 	wants(t, ok(t, d, "rule", "apply", "next"), "1 of 2 records", "1 keep theirs")
 	ok(t, d, "rule", "remove", "short")
-	if r := tradepost(t, d, "", "rule", "apply", "won"); r.code != exitFailed {
+	if r := tradepost(t, d, "", "rule", "apply", "won"); r.code != cli.ExitFailed {
 		t.Errorf("a rule that computes nothing is applied: exit %d", r.code)
 	}
 
 	for expression, want := range map[string]string{`amount >`: "1:9: the end", `amont > 0`: `did you mean "amount"?`, `name.matches("(a+)+$")`: "no function matches"} {
 		for _, args := range [][]string{{"rule", "edit", "won", "--expression", expression}, {"rule", "test", "won", "--expression", expression}} {
-			if r := tradepost(t, d, "", args...); r.code != exitUsage || !strings.Contains(r.stderr, want) {
+			if r := tradepost(t, d, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, want) {
 				t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
 			}
 		}
 	}
-	if r := tradepost(t, d, "", "rule", "edit", "lost", "--active=false"); r.code != exitFailed || !strings.Contains(r.stderr, "no such rule") {
+	if r := tradepost(t, d, "", "rule", "edit", "lost", "--active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no such rule") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 	ok(t, d, "rule", "edit", "won", "--active=false")

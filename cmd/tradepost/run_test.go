@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 // tradepost runs a command in memory against the desk, nil for none.
@@ -15,19 +17,19 @@ func tradepost(tb testing.TB, d *desk, stdin string, args ...string) result {
 	return runIn(tb, d, nil, stdin, args...)
 }
 
-func runIn(tb testing.TB, d *desk, edit func(*world), stdin string, args ...string) result {
+func runIn(tb testing.TB, d *desk, edit func(*cli.World), stdin string, args ...string) result {
 	tb.Helper()
 	var out, errs bytes.Buffer
 	env := map[string]string{"TRADEPOST_DIR": "nowhere"}
 	if d != nil {
 		env["TRADEPOST_ADDR"], env["TRADEPOST_TOKEN_FILE"] = d.url, d.token
 	}
-	w := &world{
-		stdin: strings.NewReader(stdin), stdout: &out, stderr: &errs, now: func() time.Time { return noon.Add(time.Minute) },
-		lookup:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
-		open:     func(name string) (file, error) { return os.Open(name) },
-		create:   func(name string) (file, error) { return os.Create(name) },
-		readFile: os.ReadFile, remove: os.Remove, mkdirAll: os.MkdirAll, writeFile: os.WriteFile, exit: func(int) { tb.Error("the command ended the process") },
+	w := &cli.World{
+		Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &errs, Now: func() time.Time { return noon.Add(time.Minute) },
+		Lookup:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+		Open:     func(name string) (cli.File, error) { return os.Open(name) },
+		Create:   func(name string) (cli.File, error) { return os.Create(name) },
+		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command ended the process") },
 	}
 	if edit != nil {
 		edit(w)
@@ -40,7 +42,7 @@ func runIn(tb testing.TB, d *desk, edit func(*world), stdin string, args ...stri
 func ok(tb testing.TB, d *desk, args ...string) string {
 	tb.Helper()
 	r := tradepost(tb, d, "", args...)
-	if r.code != exitOK {
+	if r.code != cli.ExitOK {
 		tb.Fatalf("tradepost %s: exit %d\n%s%s", strings.Join(args, " "), r.code, r.stdout, r.stderr)
 	}
 	return r.stdout

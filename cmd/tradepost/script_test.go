@@ -5,12 +5,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
@@ -50,20 +52,21 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 	defer tick.Stop()
 	for {
 		api := &client.Client{BaseURL: "http://" + args[0], HTTP: &http.Client{Timeout: time.Second}}
-		c := &cli{world: &world{readFile: os.ReadFile}, tokenFile: ts.MkAbs(args[1])}
-		var err error
-		if api.Token, err = c.token(); err == nil {
+		token, err := os.ReadFile(ts.MkAbs(args[1]))
+		if err == nil {
+			api.Token = strings.TrimSpace(string(token))
 			err = api.Ready(ctx)
 		}
 		if err == nil {
-			if _, _, err = entityOf(ctx, api, args[2]); err == nil {
+			var schema *crm.Schema
+			if schema, err = api.Schema(ctx); err == nil && schema.Entity(args[2]) != nil {
 				return
 			}
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			ts.Fatalf("%s is not ready: %v", args[0], err)
+			ts.Fatalf("%s is not ready or has no entity %s: %v", args[0], args[2], err)
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
 // signIn signs somebody in as a browser does.
@@ -33,26 +35,26 @@ func TestSignInLife(t *testing.T) {
 	signIn(t, d, `{"invitation":"`+invitation+`","password":"gravel umbrella sonata"}`)
 	wants(t, ok(t, d, "session", "list"), "ana@example.com", "invitation", "127.0.0.1")
 
-	if r := tradepost(t, d, "ladder quartz violin\n", "user", "password", "ana@example.com"); r.code != exitOK || !strings.Contains(r.stderr, "tokens have ended") {
+	if r := tradepost(t, d, "ladder quartz violin\n", "user", "password", "ana@example.com"); r.code != cli.ExitOK || !strings.Contains(r.stderr, "tokens have ended") {
 		t.Fatalf("piped in: exit %d\n%s", r.code, r.stderr)
 	}
 	signIn(t, d, `{"email":"ana@example.com","password":"ladder quartz violin"}`)
 	typed := func(lines ...string) result {
-		return runIn(t, d, func(w *world) {
-			w.stdinTTY = true
-			w.hidden = func() (string, error) { line := lines[0]; lines = lines[1:]; return line, nil }
+		return runIn(t, d, func(w *cli.World) {
+			w.StdinTTY = true
+			w.Hidden = func() (string, error) { line := lines[0]; lines = lines[1:]; return line, nil }
 		}, "", "user", "password", "ana@example.com")
 	}
-	if r := typed("marble cactus piano", "marble cactus pianO"); r.code != exitUsage {
+	if r := typed("marble cactus piano", "marble cactus pianO"); r.code != cli.ExitUsage {
 		t.Errorf("two that differ: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := typed("ana reis", "ana reis"); r.code != exitUsage || !strings.Contains(r.stderr, "at least 12") {
+	if r := typed("ana reis", "ana reis"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "at least 12") {
 		t.Errorf("a short one: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := typed("marble cactus piano", "marble cactus piano"); r.code != exitOK || strings.Contains(r.stderr+r.stdout, "cactus") {
+	if r := typed("marble cactus piano", "marble cactus piano"); r.code != cli.ExitOK || strings.Contains(r.stderr+r.stdout, "cactus") {
 		t.Errorf("typed: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
-	if r := tradepost(t, d, "", "user", "password", "ana@example.com"); r.code != exitUsage {
+	if r := tradepost(t, d, "", "user", "password", "ana@example.com"); r.code != cli.ExitUsage {
 		t.Errorf("nothing: exit %d\n%s", r.code, r.stderr)
 	}
 

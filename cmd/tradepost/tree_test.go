@@ -16,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -32,7 +33,7 @@ func walk(cmd *cobra.Command, fn func(*cobra.Command)) {
 }
 
 func tree() *cobra.Command {
-	return (&cli{world: &world{lookup: func(string) (string, bool) { return "", false }}}).root()
+	return rootCommand(&cli.Env{World: &cli.World{Lookup: func(string) (string, bool) { return "", false }}})
 }
 
 // TestHelp keeps what every command says of itself, so that a change of the
@@ -83,13 +84,13 @@ func newBusyDesk(t *testing.T) (d *desk, account, conflict string) {
 	ok(t, d, "role", "set", "interns", "account", "--read", "all")
 	ok(t, d, "connector", "add", "erp", "--role", "interns")
 	ok(t, d, "rule", "add", "named", "--entity", "account", "--expression", "name != null")
-	var made writtenText
+	var made cli.WrittenText
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "create", "account", "name=Acme", "external_id=ACME", "phone=+351 21 000 0000", "-o", "json")), &made))
 	account = made.Record.ID
 	seen := made.Record.Token
 	ok(t, d, "record", "update", "account", account, "phone=+351 21 111 1111")
 	d.clash(account, seen)
-	var list listing[api.Attention]
+	var list cli.Listing[api.Attention]
 	must(t, json.Unmarshal([]byte(ok(t, d, "conflict", "list", "-o", "json")), &list))
 	if len(list.Items) != 1 {
 		t.Fatalf("%d conflicts, want 1", len(list.Items))
@@ -150,7 +151,7 @@ func TestEveryListHasJSON(t *testing.T) {
 		line := append(strings.Fields(path), args[path]...)
 		var v map[string]any
 		out := ok(t, d, append(line, "-o", "json")...)
-		if err := json.Unmarshal([]byte(out), &v); err != nil || v["schema_version"] != float64(schemaVersion) {
+		if err := json.Unmarshal([]byte(out), &v); err != nil || v["schema_version"] != float64(cli.SchemaVersion) {
 			t.Errorf("%s -o json: %v\n%s", path, err, out)
 		}
 		out = ok(t, d, append(line, "-o", "yaml")...)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -65,7 +66,7 @@ func createByImport(t *testing.T, d *desk, entity string, row map[string]string)
 	var file strings.Builder
 	must(t, csv.NewWriter(&file).WriteAll([][]string{header, cells}))
 	r := tradepost(t, d, "", "import", "-o", "json", entity, csvIn(t, file.String()))
-	var out importText
+	var out data.ImportText
 	if err := json.Unmarshal([]byte(r.stdout), &out); err != nil {
 		t.Fatalf("exit %d: %s%s", r.code, r.stdout, r.stderr)
 	}

@@ -178,7 +178,7 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 
 // callers are the files that may make an HTTP client: they call nodes, at addresses that whoever
 // started them has given. All else goes through package egress.
-var callers = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/root.go", "cmd/tradepost/completion.go", "cmd/tradepost/doctor.go", "server/demo/desk.go",
+var callers = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/cli/env.go", "cmd/tradepost/cli/completion.go", "cmd/tradepost/cli/agent/doctor.go", "server/demo/desk.go",
 	"test/e2e/place.go", "test/e2e/post.go", "test/e2e/proof.go"}
 
 // TestEgress looks for ways past the client that refuses private networks.

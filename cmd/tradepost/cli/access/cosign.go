@@ -1,0 +1,101 @@
+package access
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+)
+
+// A cosigner is another node that has signed a checkpoint.
+type cosigner struct {
+	Signer   string `json:"signer"`
+	Site     string `json:"site"`
+	SameSite bool   `json:"same_site"` // as the node whose log it is
+}
+
+func cosignersOf(at audit.Checkpoint) ([]cosigner, error) {
+	origin, err := auth.ParseIdentity(at.Origin)
+	if err != nil {
+		return nil, err
+	}
+	var all []cosigner
+	for _, name := range at.Signers[1:] {
+		id, err := auth.ParseIdentity(name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, cosigner{name, id.Site, id.Site == origin.Site})
+	}
+	return all, nil
+}
+
+func cosignedBy(all []cosigner) string {
+	if len(all) == 0 {
+		return "nobody: only the node itself has signed it"
+	}
+	var texts []string
+	for _, c := range all {
+		where := "site " + c.Site
+		if c.SameSite {
+			where = "the same site"
+		}
+		texts = append(texts, fmt.Sprintf("%s, of %s", c.Signer, where))
+	}
+	return strings.Join(texts, "; ")
+}
+
+func auditCosign(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "cosign FILE", Short: "Sign another node's proof as well", Args: cli.Want("FILE"),
+		Long: `Add the signature of this node to a proof that tradepost audit prove --told has written at
+another, if its log is the one of which that node has told the others. The node at --addr
+says what was told. Run it on the machine of a node of another site, whose key nobody has
+who could change the log.`,
+		Example: `  tradepost audit cosign entry-1234.txt > entry-1234-cosigned.txt`,
+	}
+	dir := auditDir(c, cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ca, err := auth.LoadCACert(dir())
+		if err != nil {
+			return err
+		}
+		self, err := auth.LoadNode(dir(), ca, c.Now())
+		if err != nil {
+			return err
+		}
+		p, known, err := readProof(c, args[0], ca)
+		if err != nil {
+			return err
+		}
+		at, err := p.Check(known)
+		if err != nil {
+			return err
+		}
+		of, err := auth.ParseIdentity(at.Origin)
+		if err != nil {
+			return err
+		}
+		told, err := toldHeads(cmd.Context(), c, crm.NodeID(of.Node))
+		if err != nil {
+			return err
+		}
+		path := filepath.Join(dir(), "node.crt")
+		certificate, err := c.ReadFile(path)
+		if err != nil {
+			return cli.Failed("co-sign audit proof", path, err)
+		}
+		if err := p.Cosign(known, told, self.NoteSigner(), certificate); err != nil {
+			return err
+		}
+		_, err = c.Stdout.Write(p.Text())
+		return err
+	}
+	return cmd
+}

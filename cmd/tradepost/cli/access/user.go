@@ -1,0 +1,178 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func userCommand(c *cli.Env) *cobra.Command {
+	return cli.Grouped(&cobra.Command{Use: "user", Short: "Who works here, and in which roles",
+		Long: `Who works here, and in which roles. tradepost role shows what a role may do, and
+docs/rights.md explains it.`},
+		userAdd(c), userList(c), userEdit(c), userPassword(c), userInvite(c), userSignOut(c), userToken(c), userRevoke(c))
+}
+
+// A userFlags is what rights follow from, as flags named like the fields of the record.
+type userFlags struct {
+	name, site, team string
+	roles            []string
+}
+
+func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&u.name, "name", "", "what people call the user")
+	f.StringSliceVar(&u.roles, "role", nil, "a role; all of them")
+	f.StringVar(&u.site, "site", "", "where the user works")
+	f.StringVar(&u.team, "team", "", "the user's team")
+	c.CompleteFlag(cmd, "role", cli.Named("right", "role"))
+	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
+}
+
+// given returns the fields whose flags were used.
+func (u *userFlags) given(cmd *cobra.Command) api.Fields {
+	out := api.Fields{}
+	for flag, set := range map[string]func(){"name": func() { out["name"] = u.name }, "role": func() { out["roles"] = u.roles }, "site": func() { out["site"] = u.site }, "team": func() { out["team"] = u.team }} {
+		if cmd.Flags().Changed(flag) {
+			set()
+		}
+	}
+	return out
+}
+
+func userAdd(c *cli.Env) *cobra.Command {
+	var user userFlags
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "add EMAIL", Short: "Add a user", Args: cli.Want("EMAIL"),
+		Example: `  tradepost user add ana@example.com --name "Ana Reis" --site lisbon --role sales --team north`,
+	}
+	user.register(c, cmd)
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		fields := user.given(cmd)
+		if fields["email"] = args[0]; user.name == "" {
+			fields["name"] = args[0]
+		}
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			if err := knownRoles(ctx, api, user.roles); err != nil {
+				return client.Edited{}, err
+			}
+			return api.Create(ctx, "user", fields, w)
+		})
+	}
+	return cmd
+}
+
+func userList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List the users with their roles", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		var items []api.Item
+		for it, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
+			if err != nil {
+				return err
+			}
+			items = append(items, it)
+		}
+		return c.Print(cli.List(items), cli.ItemGrid(items, []string{"email", "name", "roles", "site", "team", "active"}).Render)
+	}}
+}
+
+// userWith finds a user by e-mail address.
+func userWith(ctx context.Context, cl *client.Client, email string) (api.Item, error) {
+	page, _, err := cl.Page(ctx, "user", client.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
+	if err != nil {
+		return api.Item{}, err
+	}
+	if len(page.Items) == 0 {
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; tradepost user list shows them"}
+	}
+	return page.Items[0], nil
+}
+
+func userEdit(c *cli.Env) *cobra.Command {
+	var user userFlags
+	var wait cli.WaitFlag
+	var active bool
+	cmd := &cobra.Command{
+		Use: "edit EMAIL", Short: "Change a user's roles, or close the account of who has left", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Example: `  tradepost user edit ana@example.com --role sales,billing
+  tradepost user edit rui@example.com --active=false`,
+	}
+	user.register(c, cmd)
+	cmd.Flags().BoolVar(&active, "active", true, "whether the user works here; who does not sees nothing")
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		fields := user.given(cmd)
+		if cmd.Flags().Changed("active") {
+			fields["active"] = active
+		}
+		if len(fields) == 0 {
+			return cli.Usage("user edit", "say what to change, as --role sales or --active=false")
+		}
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			if err := knownRoles(ctx, api, user.roles); err != nil {
+				return client.Edited{}, err
+			}
+			it, err := userWith(ctx, api, args[0])
+			if err != nil {
+				return client.Edited{}, err
+			}
+			return api.Patch(ctx, "user", it.ID, it.Token, fields, w)
+		})
+	}
+	return cmd
+}
+
+func userToken(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "token EMAIL", Short: "Print a new token by which this node knows the user", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Long: `Print a new token by which this node knows the user; the one before ends. It is a
+secret. Each node has tokens of its own.`,
+		Example: `  tradepost user token ana@example.com >ana.token
+  tradepost record list account --token-file ana.token`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			it, err := userWith(cmd.Context(), api, args[0])
+			if err != nil {
+				return err
+			}
+			t, err := api.GiveToken(cmd.Context(), "user", it.ID)
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.One(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
+		},
+	}
+}
+
+func userRevoke(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "revoke EMAIL", Short: "End the token by which this node knows the user", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")), RunE: func(cmd *cobra.Command, args []string) error {
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		it, err := userWith(cmd.Context(), api, args[0])
+		if err != nil {
+			return err
+		}
+		if err := api.EndToken(cmd.Context(), "user", it.ID); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "revoked the token of", args[0])
+	}}
+}

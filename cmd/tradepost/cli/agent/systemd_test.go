@@ -1,0 +1,35 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/server"
+)
+
+// The node has no leader for 20 s, then serves, and hangs from 30 s to 100 s.
+func TestKeepNotifying(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		began := time.Now()
+		var got []string
+		keepNotifying(ctx, 10*time.Second, func(ctx context.Context) (server.Status, error) {
+			if time.Since(began) < 20*time.Second {
+				return server.Status{Role: "master", Site: "hq", NotReady: "no\nleader"}, nil
+			}
+			if time.Since(began) > 30*time.Second {
+				<-ctx.Done()
+			}
+			return server.Status{Role: "master", Site: "hq", Ready: true}, nil
+		}, func(message string) { got = append(got, fmt.Sprint(time.Since(began), " ", message)) })
+		const alive = " READY=1\nWATCHDOG=1\nSTATUS=master at hq: "
+		if want := []string{"15s" + alive + "no leader", "25s" + alive + "serving", "1m40s" + alive + "serving"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}

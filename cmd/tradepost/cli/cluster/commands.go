@@ -1,0 +1,19 @@
+// Package cluster implements the commands that inspect and change a running cluster: nodes, sites,
+// Raft, upgrades, placement and the WAN.
+package cluster
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+// Commands returns the top-level commands of this group. raftRecover is listed under "operator raft"; it
+// belongs to package agent because it works on a data directory.
+func Commands(c *cli.Env, raftRecover *cobra.Command) []*cobra.Command {
+	return []*cobra.Command{
+		statusCommand(c), topCommand(c), nodeCommand(c), siteCommand(c), territoryCommand(c), tokenCommand(c),
+		certCommand(c), upgradeCommand(c), placementCommand(c), applyCommand(c), wanCommand(c), metricsCommand(c),
+		placementPlan(c, "plan FILE"), operatorCommand(c, raftRecover),
+	}
+}

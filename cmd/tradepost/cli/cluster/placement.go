@@ -1,0 +1,127 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+)
+
+func placementCommand(c *cli.Env) *cobra.Command {
+	return cli.Grouped(&cobra.Command{Use: "placement", Short: "Where nodes should stand, and what it costs"},
+		placementPlan(c, "plan FILE"), placementShow(c), placementFrontier(c), placementExplain(c), placementDiff(c),
+		applyCommand(c), placementVerify(c), placementRollback(c), placementAbort(c), placementHistory(c))
+}
+
+func placementPlan(c *cli.Env, use string) *cobra.Command {
+	var p planning
+	var to string
+	cmd := &cobra.Command{
+		Use: use, Short: "Work out where nodes should stand",
+		Long: `Work out at which sites nodes should stand, with which roles, so that what they cost
+and what waiting costs is least. FILE says where people work, where nodes may stand,
+what that costs and what must be kept; docs/placement.md has an example. The plan is
+the best there is, or the program says how far from the best it may be.`,
+		Example: `  tradepost placement plan fleet.yaml
+  tradepost placement plan fleet.yaml --rtt cluster --demand cluster --save plan.json`,
+		Args: cli.Want("FILE"),
+	}
+	p.flags(cmd.Flags())
+	cmd.Flags().StringVar(&to, "save", "", "write the plan to this file")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		wish, matrix, err := readWish(cmd.Context(), c, args[0], p)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), p.limit)
+		defer cancel()
+		plan, err := planfile.Make(ctx, wish, matrix, c.Now())
+		if err != nil {
+			return planningError(cmd.Context(), args[0], err)
+		}
+		if to != "" {
+			if err := savePlan(c, to, plan); err != nil {
+				return err
+			}
+		}
+		return c.Print(cli.One(plan), func(w io.Writer) {
+			showPlan(w, plan)
+			fmt.Fprintf(w, "\n%s", wish.Map(plan, matrix))
+		})
+	}
+	return cmd
+}
+
+func savePlan(c *cli.Env, name string, plan *planfile.Plan) error {
+	text, err := json.MarshalIndent(plan, "", "  ")
+	if err != nil {
+		return err
+	}
+	f, err := c.Create(name)
+	if err != nil {
+		return cli.Failed("write", name, err)
+	}
+	_, err = f.Write(append(text, '\n'))
+	if err = errors.Join(err, f.Close()); err != nil {
+		return cli.Failed("write", name, err)
+	}
+	return nil
+}
+
+func placementShow(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "show PLAN", Short: "Show a plan that was saved", Args: cli.Want("PLAN"), RunE: func(_ *cobra.Command, args []string) error {
+		plan, err := readPlanToShow(c, args[0])
+		if err != nil {
+			return err
+		}
+		return c.Print(cli.One(plan), func(w io.Writer) { showPlan(w, plan) })
+	}}
+}
+
+// readPlanToShow is readPlan with a warning if the plan was edited.
+func readPlanToShow(c *cli.Env, name string) (*planfile.Plan, error) {
+	plan, err := readPlan(c, name)
+	if err != nil {
+		return nil, err
+	}
+	if edited := plan.Edited(); len(edited) > 0 {
+		c.Note("%s was changed after it was made, in: %s. Its figures may be false, and apply refuses it", name, cli.Visible(strings.Join(edited, ", ")))
+	}
+	return plan, nil
+}
+
+func readPlan(c *cli.Env, name string) (*planfile.Plan, error) {
+	b, err := cli.Input(c, name, 64<<20)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := planfile.Load(bytes.NewReader(b))
+	if err != nil {
+		return nil, cli.Usage(name, "%v", err)
+	}
+	return plan, nil
+}
+
+func placementDiff(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "diff PLAN PLAN", Short: "Show how to get from one plan to another", Args: cli.Want("PLAN", "PLAN"), RunE: func(_ *cobra.Command, args []string) error {
+		from, err := readPlanToShow(c, args[0])
+		if err != nil {
+			return err
+		}
+		to, err := readPlanToShow(c, args[1])
+		if err != nil {
+			return err
+		}
+		steps := placement.Steps(from.Fleet(), to.Fleet())
+		return c.Print(cli.List(steps), func(w io.Writer) { showSteps(w, steps) })
+	}}
+}

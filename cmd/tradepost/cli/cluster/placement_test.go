@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
+	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
+)
+
+func TestPlacement_ExplainsPinAndGapWithoutAnotherPlan(t *testing.T) {
+	var out bytes.Buffer
+	showReason(&out, planfile.Reason{In: true, Pinned: true, Gap: 0.1}, "EUR")
+	if text := out.String(); !strings.Contains(text, "pinned") || !strings.Contains(text, "10.00 %") {
+		t.Error(text)
+	}
+}
+
+func TestPlacement_AnInterruptBlamesNoLimit(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	var out bytes.Buffer
+	c := &cli.Env{World: &cli.World{Stderr: &out}}
+	c.Complain(nil, planningError(ctx, "fleet.yaml", placement.ErrUndecided))
+	if got := out.String(); got != "tradepost: interrupted [timeout]\n" {
+		t.Error(got)
+	}
+}

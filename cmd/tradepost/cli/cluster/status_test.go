@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// TestNodeList: what head office knows of each kind of node, and what a branch does.
+func TestNodeList(t *testing.T) {
+	seconds := func(s float64) *float64 { return &s }
+	at := noon
+	nodes := []api.NodeText{
+		{Node: 1, Site: "hq", Role: "master", Status: "active", Self: true},
+		{Node: 2, Site: "hq2", Role: "master", Status: "active", HeardSeconds: seconds(0.4), RTTMillis: 8},
+		{Node: 3, Site: "hq3", Role: "master", Status: "active"},
+		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", HeardSeconds: seconds(1.2), RTTMillis: 80.25},
+		{Node: 5, Site: "porto", Role: "replica", Status: "active", HeardSeconds: seconds(41.3)}, // below a relay
+		{Node: 6, Site: "faro", Role: "replica", Status: "active", HeardSeconds: seconds(86400 * 9)},
+		{Node: 7, Site: "evora", Role: "replica", Status: "active"},
+		{Node: 8, Site: "braga", Role: "replica", Status: "removed", HeardSeconds: seconds(7000)},
+		{Node: 9, Site: "beja", Role: "replica", Status: "active", HeardSeconds: seconds(3), Frozen: "two disks", FrozenSince: &at},
+		{Node: 10, Site: "lagos", Role: "replica", Status: "active", HeardSeconds: seconds(300), Thawed: &at},
+	}
+	var got bytes.Buffer
+	nodeGrid(nodes).Render(&got)
+	branch := slices.Clone(nodes)
+	branch[0].Self, branch[3].Self = false, true
+	got.WriteString("\n")
+	nodeGrid(branch).Render(&got)
+	golden(t, "node-list.txt", got.String())
+}
+
+// TestStatusPage holds what a page of either role looks like.
+func TestStatusPage(t *testing.T) {
+	common := server.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
+	m, r := common, common
+	m.Role, r.Role = "master", "replica"
+	m.MasterStatus = &server.MasterStatus{Leader: 1, Sessions: 3, Frozen: []master.Frozen{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
+		Raft:  master.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", Contact: "19ms"},
+		Store: server.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
+	r.Ready, r.Sealing, r.NotReady = false, false, "the base is empty"
+	r.ReplicaStatus = &server.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
+		Cursor: 500, Verified: 480, Outbox: server.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
+	bad := r
+	bad.ReplicaStatus = &server.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
+		Repaired: 2, RepairedRecords: 5, Overwritten: 3, GivenUp: 2, Damage: "scrub: outbox: 0000000000000007: checksum does not match"}
+	for name, s := range map[string]server.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
+		var got bytes.Buffer
+		statusGrid(s, noon).Render(&got)
+		golden(t, name, got.String())
+	}
+}
+
+// golden compares with what is kept in testdata.
+func golden(t *testing.T, name, got string) {
+	t.Helper()
+	path := filepath.Join("testdata", name)
+	if *update {
+		must(t, os.WriteFile(path, []byte(got), 0o644))
+	}
+	want, err := os.ReadFile(path)
+	must(t, err)
+	if got != string(want) {
+		t.Errorf("%s (go test -run %s -update):\n%s", name, t.Name(), got)
+	}
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+var (
+	update = flag.Bool("update", false, "rewrite the golden files")
+	noon   = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+)

@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func territoryCommand(c *cli.Env) *cobra.Command {
+	return cli.Grouped(&cobra.Command{Use: "territory", Short: "The sets of records that travel together", Long: "The sets of records that travel together. Only a master changes them."}, territoryAdd(c),
+		cli.ListCommand(c, "territory", "List the territories", "code", "name", "number"), territoryGrant(c), territoryRevoke(c))
+}
+
+func territoryAdd(c *cli.Env) *cobra.Command {
+	var name string
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{Use: "add CODE", Short: "Add a territory", Example: `  tradepost territory add iberia --name "Spain and Portugal"`, Args: cli.Want("CODE")}
+	cmd.Flags().StringVar(&name, "name", "", "what people call it (default: its code)")
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if name == "" {
+			name = args[0]
+		}
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			return cl.Create(ctx, "territory", api.Fields{"code": args[0], "name": name}, w)
+		})
+	}
+	return cmd
+}
+
+func territoryGrant(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "grant SITE CODE...", Short: "Let a site hold territories", Args: cli.Want("SITE", "CODE..."), ValidArgsFunction: c.Live(cli.GrantNames),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return changeGrants(c, cmd, &wait, "add", args[0], args[1:])
+		},
+	}
+	wait.Register(cmd)
+	return cmd
+}
+
+func territoryRevoke(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{Use: "revoke SITE CODE...", Short: "Take territories from a site, whose replica then purges them", Args: cli.Want("SITE", "CODE..."), ValidArgsFunction: c.Live(cli.GrantNames)}
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := c.Confirm("purge " + strings.Join(args[1:], ", ") + " from the replicas of " + args[0]); err != nil {
+			return err
+		}
+		return changeGrants(c, cmd, &wait, "remove", args[0], args[1:])
+	}
+	return cmd
+}
+
+// changeGrants adds to or removes from the set of a site's territories.
+func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, verb, site string, codes []string) error {
+	return cli.Edit(c, cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+		for _, code := range codes {
+			page, _, err := cl.Page(ctx, "territory", client.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
+			if err != nil {
+				return client.Edited{}, err
+			}
+			if len(page.Items) == 0 && code != "shared" {
+				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; tradepost territory list shows them"}
+			}
+		}
+		it, err := siteID(ctx, cl, site)
+		if err != nil {
+			return client.Edited{}, err
+		}
+		return cl.Patch(ctx, "site", it.ID, it.Token, api.Fields{"territories": map[string][]string{verb: codes}}, w)
+	})
+}

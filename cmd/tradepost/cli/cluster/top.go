@@ -1,0 +1,159 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/server"
+)
+
+func topCommand(c *cli.Env) *cobra.Command {
+	view := liveView{orders: []string{"trouble", "site", "requests", "lag", "unsent", "rtt"}}
+	cmd := &cobra.Command{
+		Use: "top", Short: "Watch the fleet live",
+		Long: `Watch all nodes as the one at --addr knows them, those in trouble first. Ask a master:
+it hears of every node. RTT and HEARD are its own knowledge. The columns behind TOLD are
+what each node said of itself that long ago: masters tell every ten seconds, a quiet
+branch only every ten minutes. tradepost node top looks into one node.
+
+Keys: ` + liveKeys,
+		Example: "  tradepost top\n  tradepost top --once --sort lag", Args: cli.Want(),
+	}
+	view.flags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		var before fleetFrame
+		return showLive(cmd.Context(), c, view, func(ctx context.Context) (_ frame, err error) {
+			f := fleetFrame{At: c.Now()}
+			if err := cl.Status(ctx, &f.Status); err != nil {
+				return nil, err
+			}
+			if f.Nodes, err = cl.Nodes(ctx); err != nil {
+				return nil, err
+			}
+			f.Nodes = slices.DeleteFunc(f.Nodes, func(n api.NodeText) bool { return n.Status == "removed" })
+			if !before.At.IsZero() && f.At.After(before.At) && f.Status.Head >= before.Status.Head {
+				f.Decisions = new(float64(f.Status.Head-before.Status.Head) / f.At.Sub(before.At).Seconds())
+			}
+			before = f
+			return f, nil
+		})
+	}
+	return cmd
+}
+
+// A fleetFrame is the fleet at one moment.
+type fleetFrame struct {
+	At        time.Time      `json:"at"`
+	Status    server.Status  `json:"status"`               // of the node that was asked
+	Decisions *float64       `json:"decisions_per_second"` // since the frame before; null: not known
+	Nodes     []api.NodeText `json:"nodes"`
+}
+
+func (f fleetFrame) draw(order string) (head []string, table *cli.Grid, alarming []bool) {
+	table = cli.Columns("node", "site", "city", "role", "state", "rtt ms", "heard", "told", "req/s", "lag", "unsent", "records", "disk free", "version")
+	table.Right = []int{0, 5, 6, 7, 8, 9, 10, 11, 12}
+	troubled, unsent, requests := 0, 0, 0.0
+	for _, n := range f.sorted(order) {
+		troubles := f.troubles(n)
+		troubled, unsent, requests = troubled+min(1, len(troubles)), unsent+vitalsOf(n).Unsent, requests+vitalsOf(n).Requests
+		table.Add(f.row(n, troubles)...)
+		alarming = append(alarming, len(troubles) > 0)
+	}
+	decisions := "-"
+	if f.Decisions != nil {
+		decisions = fmt.Sprintf("%.1f", *f.Decisions)
+	}
+	return []string{
+		fmt.Sprintf("%s   seen from node %d at %s   %s", f.At.Format(time.TimeOnly), f.Status.Node, f.Status.Site, f.lead()),
+		fmt.Sprintf("%s, %d in trouble   rev %d, %s decisions/s   %.1f requests/s   %s unsent", cli.Count(len(f.Nodes), "node"), troubled, f.Status.Head, decisions, requests, cli.Count(unsent, "edit")),
+	}, table, alarming
+}
+
+func (f fleetFrame) lead() string {
+	switch s := f.Status; {
+	case s.MasterStatus != nil && s.Leader == 0:
+		return "NO LEADER"
+	case s.MasterStatus != nil:
+		return fmt.Sprintf("node %d leads", s.Leader)
+	case s.ReplicaStatus != nil && s.Connected:
+		return "connected to " + s.Master
+	}
+	return "CUT OFF: this is what it heard last"
+}
+
+func vitalsOf(n api.NodeText) *api.Vitals { return cmp.Or(n.Vitals, &api.Vitals{}) }
+
+func (f fleetFrame) sorted(order string) []api.NodeText {
+	weight := func(n api.NodeText) float64 {
+		v := vitalsOf(n)
+		return map[string]float64{"trouble": float64(len(f.troubles(n))), "requests": v.Requests, "lag": v.LagSeconds, "unsent": float64(v.Unsent), "rtt": n.RTTMillis}[order]
+	}
+	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b api.NodeText) int {
+		if order == "site" {
+			return cmp.Compare(a.Site, b.Site)
+		}
+		return cmp.Compare(weight(b), weight(a))
+	})
+}
+
+func (f fleetFrame) row(n api.NodeText, troubles []string) []any {
+	role, rtt := n.Role, "-"
+	if m := f.Status.MasterStatus; m != nil && m.Leader == n.Node || m == nil && vitalsOf(n).Leads {
+		role = "leader"
+	}
+	if n.RTTMillis > 0 {
+		rtt = millisText(n.RTTMillis)
+	}
+	if n.Self {
+		n.HeardSeconds = new(0.0)
+	}
+	row := []any{n.Node, n.Site, n.City, role, cmp.Or(strings.Join(troubles, ", "), standing(n)), rtt, wholeSeconds(n.HeardSeconds), wholeSeconds(n.ToldSeconds)}
+	if v := n.Vitals; v != nil {
+		return append(row, fmt.Sprintf("%.1f", v.Requests), ago(v.LagSeconds), v.Unsent, v.Records, cli.Size(v.DiskFree), v.Version)
+	}
+	return append(row, "-", "-", "-", "-", "-", "-")
+}
+
+func wholeSeconds(seconds *float64) string {
+	if seconds == nil {
+		return "-"
+	}
+	return ago(math.Round(*seconds))
+}
+
+// troubles names what is wrong with a node. A master hears of all every few seconds, and need not wait until their
+// vitals are overdue.
+func (f fleetFrame) troubles(n api.NodeText) (out []string) {
+	note := func(is bool, what string) {
+		if is {
+			out = append(out, what)
+		}
+	}
+	note(n.Silent || f.Status.MasterStatus != nil && !n.Self && (n.HeardSeconds == nil || *n.HeardSeconds > 90), "silent")
+	note(len(out) > 0 && n.State == "alive", "gossip only")
+	note(n.State != "" && n.State != "alive", n.State)
+	note(n.Frozen != "", "frozen")
+	if v := n.Vitals; v != nil {
+		note(v.NotReady != "", "not ready")
+		note(n.Role == "replica" && !v.Connected, "cut off")
+		note(v.Differs, "digest differs")
+		note(v.LagSeconds > 30, "behind")
+		note(v.Lease != "" && v.Lease != "open", v.Lease)
+		note(v.DiskFree < v.DiskUsed/4, "disk low")
+		note(!v.CertificateEnds.IsZero() && v.CertificateEnds.Sub(f.At) < 7*24*time.Hour, "certificate ends")
+	}
+	return out
+}

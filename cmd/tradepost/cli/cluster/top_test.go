@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+func TestTop_Screen(t *testing.T) {
+	f := fleetFrame{At: noon}
+	for i := range 200 {
+		f.Nodes = append(f.Nodes, api.NodeText{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Vitals: &api.Vitals{Connected: i != 150}})
+	}
+	var screen tea.Model = topScreen{liveView: liveView{orders: []string{"trouble", "site"}, order: "trouble"}, frame: f}
+	for _, step := range []struct {
+		msg         tea.Msg
+		top, notice string
+	}{
+		{tea.WindowSizeMsg{Width: 60, Height: 20}, "site-150", ""},
+		{tea.KeyPressMsg{Code: 's', Text: "s"}, "site-000", ""},
+		{tea.KeyPressMsg{Code: tea.KeyUp}, "site-000", ""},
+		{tea.KeyPressMsg{Code: tea.KeyPgDown}, "site-010", ""},
+		{looked{err: errors.New("away")}, "site-010", "NOT LIVE: away"},
+		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", "NOT LIVE: away"},
+		{looked{frame: fleetFrame{}}, "site-010", "PAUSED"},
+		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", ""},
+		{looked{frame: fleetFrame{Nodes: f.Nodes[7:9]}}, "site-007", ""},
+	} {
+		screen, _ = screen.Update(step.msg)
+		text := screen.View().Content
+		lines := strings.Split(ansi.Strip(text), "\n")
+		if len(lines) > 20 || lines[2] != step.notice || !strings.Contains(lines[4], step.top) || ansi.StringWidth(lines[4]) > 60 || strings.Contains(text, "\x1b]") {
+			t.Fatalf("after %T, want %s at the top and %q:\n%s", step.msg, step.top, step.notice, strings.Join(lines, "\n"))
+		}
+	}
+}
+
+func TestTop_RatesAreOfTheLastInterval(t *testing.T) {
+	read := func(at time.Time, fast, all, sum int) *nodeCounters {
+		text := fmt.Sprintf("# TYPE H histogram\nH_bucket{L,le=\"0.1\"} %d\nH_bucket{L,le=\"1\"} %d\nH_count{L} %[2]d\nH_sum{L} %d\n", fast, all, sum)
+		c, err := readCounters([]byte(strings.NewReplacer("H", "tradepost_http_request_duration_seconds", "L", `method="GET",route="/x",code_class="5xx"`).Replace(text)), at)
+		must(t, err)
+		return c
+	}
+	got := read(noon.Add(2*time.Second), 1005, 1010, 13).since(read(noon, 1000, 1000, 10)).Routes
+	if want := (routeLoad{Route: "GET /x", Requests: 5, Failed: 5, Mean: 300, P95: 1000, Total: 1010}); len(got) != 1 || got[0] != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestTop_IsNotLiveWhileALookHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began, got := time.Now(), ""
+		slow := func(context.Context) (frame, error) { return fleetFrame{At: <-time.After(20 * time.Second)}, nil }
+		sendNext(t.Context(), 5*time.Second, slow, func(m tea.Msg) { got += fmt.Sprintln(time.Since(began), m.(looked).err == nil) })
+		if want := "5s false\n20s true\n"; got != want {
+			t.Errorf("live at %q, want %q", got, want)
+		}
+	})
+}

@@ -1,0 +1,176 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+)
+
+func notePartial(c *cli.Env, partial bool) {
+	if partial {
+		c.Note("this node reaches no master: what it tells of other nodes is old or missing")
+	}
+}
+
+func wanTable(ctx context.Context, c *cli.Env) (wan.Table, error) {
+	api, err := c.Client()
+	if err != nil {
+		return wan.Table{}, err
+	}
+	t, err := api.WanMatrix(ctx)
+	notePartial(c, t.Partial)
+	return t.Table, err
+}
+
+func wanMatrix(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "matrix [SITE...]", Short: "Show the round trips between all locations",
+		Long: `Show the median round trip in milliseconds from each location to each other, or among
+the sites and cities named. What nobody has measured is imported, estimated, or left
+open, and marked so. tradepost wan links has the figures behind it.`,
+		Example: "  tradepost wan matrix\n  tradepost wan matrix lisbon tokyo -o json",
+		Args:    cli.Want("[SITE...]"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t, err := wanTable(cmd.Context(), c)
+		if err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			if t, err = t.Among(args...); err != nil {
+				return cli.Usage("", "%v", err)
+			}
+		}
+		return c.Print(cli.One(t), func(w io.Writer) { showMatrix(w, t, c.Now()) })
+	}
+	return cmd
+}
+
+// sourceMarks stand before the figures that no node has measured.
+var sourceMarks = map[wan.Source]string{wan.Estimated: "~", wan.Imported: "i", wan.HTTP: "c", wan.Browser: "c"}
+
+func showMatrix(w io.Writer, t wan.Table, now time.Time) {
+	figures, oldest := map[[2]string]string{}, now
+	for _, c := range t.Cells {
+		figures[[2]string{c.From, c.To}] = sourceMarks[c.Source] + millisText(c.Millis)
+		if c.At.Before(oldest) {
+			oldest = c.At
+		}
+	}
+	g := cli.Columns("ms")
+	for i, from := range t.Locations {
+		g.Names, g.Right = append(g.Names, cli.Cell(from)), append(g.Right, i+1)
+		row := []any{from}
+		for _, to := range t.Locations {
+			figure, known := figures[[2]string{from, to}]
+			if !known && from != to {
+				figure = "?"
+			}
+			row = append(row, figure)
+		}
+		g.Add(row...)
+	}
+	g.Render(w)
+	if len(t.Cells) == 0 {
+		fmt.Fprintln(w, "\nNothing is measured yet; `tradepost wan probe` does it now.")
+		return
+	}
+	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\nMatrix %s; its oldest figure is %s old.\n", t.Matrix().ID(), ago(now.Sub(oldest).Seconds()))
+}
+
+// millisText writes milliseconds so that a short time does not look like none.
+func millisText(ms float64) string {
+	if ms < 0.1 {
+		return "<0.1"
+	}
+	return fmt.Sprintf("%.1f", ms)
+}
+
+func wanExport(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "export", Short: "Write the round trips as CSV",
+		Long: `Write the measured and imported round trips to standard output as from,to,rtt_ms,
+which wan import, plan --rtt and dev --wan read. Estimates and unknown pairs have no line.`,
+		Example: "  tradepost wan export > measured.csv", Args: cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			t, err := wanTable(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			return t.WriteCSV(c.Stdout)
+		},
+	}
+}
+
+func wanImport(c *cli.Env) *cobra.Command {
+	var forget bool
+	cmd := &cobra.Command{
+		Use: "import [FILE]", Short: "Give the cluster round trips for places where no node stands",
+		Long: `Give the masters round trips from a CSV file, from,to,rtt_ms or a square table, instead
+of those imported before. They count only for pairs that neither nodes nor admins have
+measured. The name world stands for 24 cities, measured in July 2020. Ask a master.`,
+		Example: "  tradepost wan import carrier.csv\n  tradepost wan import world\n  tradepost wan import --clear", Args: cli.Want("[FILE]"),
+	}
+	cmd.Flags().BoolVar(&forget, "clear", false, "forget what was imported")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if forget == (len(args) == 1) {
+			return cli.Usage("FILE", "name a file, or say --clear")
+		}
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		if forget {
+			if err := api.ClearWan(cmd.Context()); err != nil {
+				return err
+			}
+			return cli.PrintDone(c, "cleared", "the imported round trips")
+		}
+		m, err := roundTrips(cmd.Context(), c, args[0])
+		if err != nil {
+			return err
+		}
+		var csv bytes.Buffer
+		if err := (wan.Table{Cells: m.Cells()}).WriteCSV(&csv); err != nil {
+			return err
+		}
+		if err := api.ImportWan(cmd.Context(), &csv); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "imported", "round trips between "+cli.Count(len(m.Sites), "location"))
+	}
+	return cmd
+}
+
+func demand(ctx context.Context, c *cli.Env) ([]wan.Demand, error) {
+	api, err := c.Client()
+	if err != nil {
+		return nil, err
+	}
+	counted, err := api.WanDemand(ctx)
+	notePartial(c, counted.Partial)
+	return counted.Items, err
+}
+
+func wanDemand(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "demand", Short: "Show the requests a second of the last week, by where clients are and by role", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
+		counted, err := demand(cmd.Context(), c)
+		if err != nil {
+			return err
+		}
+		g := cli.Columns("clients in", "application/s", "platform/s", "edits/s", "over")
+		g.Right = []int{1, 2, 3}
+		rate := func(v float64) string { return fmt.Sprintf("%.3f", v) }
+		for _, d := range counted {
+			g.Add(d.Location, rate(d.Requests["application"]), rate(d.Requests["platform"]), rate(d.Edits), ago(d.Seconds))
+		}
+		return c.Print(cli.List(counted), g.Render)
+	}}
+}

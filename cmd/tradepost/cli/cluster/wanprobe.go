@@ -1,0 +1,163 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
+)
+
+func wanProbe(c *cli.Env) *cobra.Command {
+	var throughput, here, detailed bool
+	var as string
+	cmd := &cobra.Command{
+		Use: "probe", Short: "Measure the lines of a node, or of this machine, now",
+		Long: `Have the node send 20 echoes to each node that it can reach: by TCP to the sync ports of
+masters and relays, by UDP to all that gossip. Nodes do so by themselves too, a few lines
+at a time.
+
+With --from-here this machine sends 20 requests to the HTTP port of each node instead,
+without the token. With --as a master keeps the result, so that plans know an office
+that has no node.`,
+		Example: "  tradepost wan probe --throughput\n  tradepost wan probe --from-here --as Porto", Args: cli.Want(),
+	}
+	cmd.Flags().BoolVar(&throughput, "throughput", false, "also fetch 256 KiB over each TCP line")
+	cmd.Flags().BoolVar(&here, "from-here", false, "measure from this machine")
+	cmd.Flags().StringVar(&as, "as", "", "site or city of this machine, under which the result is kept")
+	cmd.MarkFlagsMutuallyExclusive("throughput", "from-here")
+	cli.DetailedFlag(cmd, &detailed, "echoes were lost")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if as != "" && (!here || !wan.ValidLocation(as)) {
+			return cli.Usage("--as", "want the name of a site or city, together with --from-here")
+		}
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		var links []wan.Link
+		if here {
+			links, err = probeFromHere(cmd.Context(), c, api, as)
+		} else {
+			if !cmd.Flags().Changed("timeout") {
+				api.HTTP.Timeout = max(c.Timeout, 10*time.Minute) // each line that is down takes 10 s
+			}
+			links, err = api.ProbeWan(cmd.Context(), throughput)
+		}
+		if err != nil {
+			return err
+		}
+		return cmp.Or(printLinks(c, links), cli.Attention(detailed && slices.ContainsFunc(links, func(l wan.Link) bool { return l.Loss > 0 })))
+	}
+	return cmd
+}
+
+// probeFromHere measures the way to each node, and has the node of api keep that unless as is empty.
+func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, as string) ([]wan.Link, error) {
+	nodes, err := cl.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes = slices.DeleteFunc(nodes, func(n api.NodeText) bool { return n.Status == "removed" })
+	links, trains := make([]wan.Link, len(nodes)), make([]wan.Train, len(nodes))
+	var calls errgroup.Group
+	calls.SetLimit(16)
+	for i, n := range nodes {
+		calls.Go(func() error {
+			rtts, err := echo(ctx, cl, n)
+			links[i] = wan.Link{From: cmp.Or(as, "here"), To: cmp.Or(n.City, n.Site), ToNode: uint32(n.Node), Source: wan.HTTP,
+				Probes: 1, Probed: c.Now(), Loss: float64(wan.Echoes-len(rtts)) / wan.Echoes, Stats: wan.Summarize(rtts)}
+			if err != nil {
+				links[i].Error = err.Error()
+			}
+			trains[i] = wan.NewTrain(uint32(n.Node), rtts)
+			return ctx.Err()
+		})
+	}
+	if err := calls.Wait(); err != nil || as == "" {
+		return links, err
+	}
+	return links, cl.RecordWan(ctx, as, trains)
+}
+
+// echo measures the way to a node. It goes without the token, for the address may be only what a branch claims.
+func echo(ctx context.Context, cl *client.Client, n api.NodeText) ([]time.Duration, error) {
+	scheme, _, _ := strings.Cut(cl.BaseURL, "://")
+	to := &client.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: cl.HTTP}
+	if n.Self {
+		to.BaseURL = cl.BaseURL
+	}
+	return to.Echo(ctx)
+}
+
+func wanLinks(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "links", Short: "Show the last probe of every line: round trips, jitter, loss, throughput", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		links, err := api.WanLinks(cmd.Context())
+		if err != nil {
+			return err
+		}
+		notePartial(c, links.Partial)
+		return printLinks(c, links.Items)
+	}}
+}
+
+func wanHistory(c *cli.Env) *cobra.Command {
+	var last time.Duration
+	cmd := &cobra.Command{
+		Use: "history [SITE] [SITE]", Short: "Show earlier probes of the lines of a site, or between two",
+		Long: `Show earlier probes, the oldest first. A node keeps the last 20,000 that it has made or
+heard of: a master hears of all nodes, a branch keeps its own for longer.`,
+		Example: "  tradepost wan history lisbon frankfurt --last 72h", Args: cli.Want("[SITE]", "[SITE]"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
+	}
+	cmd.Flags().DurationVar(&last, "last", 24*time.Hour, "how far back")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		var ends [2]string
+		copy(ends[:], args)
+		links, err := api.WanHistory(cmd.Context(), ends[0], ends[1], last)
+		if err != nil {
+			return err
+		}
+		return printLinks(c, links)
+	}
+	return cmd
+}
+
+func printLinks(c *cli.Env, links []wan.Link) error {
+	g := cli.Columns("probed", "from", "to", "by", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
+	g.Right, g.Whole = []int{4, 5, 6, 7, 8, 9}, true
+	end := func(location string, node uint32) string {
+		if node == 0 {
+			return location
+		}
+		return fmt.Sprintf("%s (%d)", location, node)
+	}
+	for _, l := range links {
+		figures, rate := []any{"-", "-", "-", "-"}, "-"
+		if l.Loss < 1 {
+			figures = []any{millisText(l.Min), millisText(l.P50), millisText(l.P95), millisText(l.Jitter)}
+		}
+		if l.Loss < 1 && l.Throughput > 0 {
+			rate = fmt.Sprintf("%.2f Mbit/s", l.Throughput*8/1e6)
+		}
+		g.Add(slices.Concat([]any{l.Probed.In(c.Now().Location()).Format("Jan _2 15:04:05"), end(l.From, l.FromNode), end(l.To, l.ToNode), l.Source},
+			figures, []any{fmt.Sprintf("%.0f %%", 100*l.Loss), rate, l.Error})...)
+	}
+	return c.Print(cli.List(links), g.Render)
+}

@@ -1,0 +1,93 @@
+package data
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func fileCommand(c *cli.Env) *cobra.Command {
+	return cli.Grouped(&cobra.Command{
+		Use: "file", Short: "Files that are attached to records",
+		Long: `Attach files to records of any entity. Whoever sees a record sees its files, at every
+branch that holds it, also while the line is down. To delete one and to get it back, use
+tradepost record delete file FILE and tradepost record restore file FILE.`,
+	}, fileAdd(c), fileList(c), fileGet(c))
+}
+
+func fileAdd(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "add ENTITY ID PATH...", Short: "Attach files to a record; after a break it goes on where it was", Args: cobra.MinimumNArgs(3), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cl, err := c.Client()
+			if err != nil {
+				return err
+			}
+			var out []api.Stored
+			g := cli.Columns("id", "name", "bytes")
+			for _, path := range args[2:] {
+				stored, err := attach(cmd.Context(), c, cl, args[0], args[1], path)
+				if err != nil {
+					return err
+				}
+				out = append(out, stored)
+				g.Add(stored.ID, filepath.Base(path), stored.At)
+			}
+			return c.Print(cli.List(out), g.Render)
+		},
+	}
+}
+
+func attach(ctx context.Context, c *cli.Env, cl *client.Client, entity, id, path string) (api.Stored, error) {
+	f, err := c.Open(path)
+	if err != nil {
+		return api.Stored{}, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return api.Stored{}, err
+	}
+	return cl.Attach(ctx, entity, id, client.FileHead{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
+}
+
+func fileList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "list ENTITY ID", Short: "List the files of a record, the last one first", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			files, err := api.Files(cmd.Context(), args[0], args[1])
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("id", "name", "type", "bytes", "attached", "by")
+			for _, f := range files {
+				g.Add(f.ID, f.Name, f.Type, f.Size, f.AttachedAt.Local().Format("2006-01-02 15:04"), f.AttachedBy)
+			}
+			return c.Print(cli.List(files), g.Render)
+		},
+	}
+}
+
+func fileGet(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "get FILE", Short: "Write a file to the standard output", Args: cli.Want("FILE"),
+		Example: "  tradepost file get 01890f3e-7c5a-7d2b-8e4f-0123456789ab >contract.pdf",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			return api.Download(cmd.Context(), args[0], c.Stdout)
+		},
+	}
+}

@@ -1,0 +1,153 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func jobCommand(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "job", Short: "See, stop, continue and take back imports",
+		Long: `See, stop, continue and take back imports.
+
+An import is a job of the node to which the file was uploaded. The node keeps it for
+14 days after its end.`,
+	}
+	list := &cobra.Command{Use: "list", Short: "List the node's jobs, newest first", Args: cli.Want()}
+	list.RunE = func(cmd *cobra.Command, _ []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		items, err := cl.Jobs(cmd.Context())
+		if err != nil {
+			return err
+		}
+		t := jobsText{SchemaVersion: cli.SchemaVersion, Jobs: append([]api.Job{}, items...)}
+		return c.Print(t, t.write)
+	}
+	remove := &cobra.Command{Use: "remove JOB", Short: "Forget a job that does not run, and its files; its records stay", Args: cli.Want("JOB"), Example: "  tradepost job remove 7"}
+	remove.RunE = func(cmd *cobra.Command, args []string) error {
+		cl, id, err := jobOf(c, args[0])
+		if err != nil {
+			return err
+		}
+		return cl.RemoveJob(cmd.Context(), id)
+	}
+	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the rows that failed as CSV, to correct and import", Args: cli.Want("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
+	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
+		cl, id, err := jobOf(c, args[0])
+		if err != nil {
+			return err
+		}
+		return cl.FailedRows(cmd.Context(), id, c.Stdout)
+	}
+	cli.Grouped(cmd, list, remove, failedRows,
+		turnCommand(c, "show", "Show a job, and why rows failed", "", false),
+		turnCommand(c, "cancel", "Stop a job; what it did stays", "", true),
+		turnCommand(c, "resume", "Continue a job that was stopped", "", true),
+		turnCommand(c, "undo", "Take back what a job did", `Take back what a job did: the records it created are deleted, and those it updated get
+their old values again. A record that somebody has changed since, or to which
+something newer links, is left as it is, and named.`, true))
+	return cmd
+}
+
+// turnCommand makes the command that has a job do something, or only shows it, and
+// waits for its end.
+func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Command {
+	cmd := &cobra.Command{Use: action + " JOB", Short: short, Long: long, Args: cli.Want("JOB"), Example: "  tradepost job " + action + " 7"}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, id, err := jobOf(c, args[0])
+		if err != nil {
+			return err
+		}
+		if action == "undo" {
+			if err := c.Confirm(fmt.Sprintf("take back all that job %d did", id)); err != nil {
+				return err
+			}
+		}
+		job, err := turned(cmd.Context(), c, api, id, action, turns)
+		if err != nil {
+			return err
+		}
+		return printJob(c, job)
+	}
+	return cmd
+}
+
+// jobOf reads the number of a job, and returns the client that can be asked for it.
+func jobOf(c *cli.Env, text string) (*client.Client, int, error) {
+	id, err := strconv.Atoi(text)
+	if err != nil {
+		return nil, 0, cli.Usage(text, "not the number of a job; `tradepost job list` shows them")
+	}
+	api, err := c.Client()
+	return api, id, err
+}
+
+func turned(ctx context.Context, c *cli.Env, cl *client.Client, id int, action string, turns bool) (api.Job, error) {
+	if !turns {
+		return cl.Job(ctx, id, 0)
+	}
+	job, err := cl.TurnJob(ctx, id, action)
+	if err != nil {
+		return job, err
+	}
+	return follow(ctx, c, cl, job)
+}
+
+type jobsText struct {
+	SchemaVersion int       `json:"schema_version"`
+	Jobs          []api.Job `json:"jobs"`
+}
+
+func (t jobsText) write(w io.Writer) {
+	g := cli.Columns("job", "state", "entity", "file", "rows", "failed", "pending", "by", "changed")
+	g.Right = []int{0, 4, 5, 6}
+	for _, j := range t.Jobs {
+		g.Add(j.ID, j.State, j.Spec.Entity, j.File.Name, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.Changed.Format(time.DateTime))
+	}
+	g.Render(w)
+}
+
+type jobText struct {
+	SchemaVersion int `json:"schema_version"`
+	api.Job
+}
+
+func printJob(c *cli.Env, job api.Job) error {
+	t := jobText{cli.SchemaVersion, job}
+	return c.Print(t, t.write)
+}
+
+func (t jobText) write(w io.Writer) {
+	jobsText{Jobs: []api.Job{t.Job}}.write(w)
+	if t.Error != nil {
+		fmt.Fprintf(w, "\nstopped: %s [%s]\n", t.Error.Message, t.Error.Code)
+	}
+	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", t.Counts.Created, t.Counts.Updated, t.Counts.Unchanged, t.Counts.Failed, t.Counts.Skipped)
+	writePending(w, t.ID, t.Counts.Pending)
+	writeReasons(w, t.Reasons)
+	writeFailures(w, t.First)
+	if t.Undo == nil {
+		return
+	}
+	fmt.Fprintf(w, "\ntaken back: %d deleted, %d restored, %d left as they are\n", t.Undo.Deleted, t.Undo.Restored, t.Undo.Left)
+	if len(t.Left) > 0 {
+		g := cli.Columns("entity", "id", "title", "why it was left")
+		g.Whole = true
+		for _, l := range t.Left {
+			g.Add(l.Entity, l.ID, l.Title, l.Why)
+		}
+		g.Render(w)
+	}
+}

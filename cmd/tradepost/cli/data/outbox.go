@@ -1,0 +1,35 @@
+package data
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func outboxCommand(c *cli.Env) *cobra.Command {
+	listCmd := &cobra.Command{Use: "list", Short: "List this node's edits that the master has not decided", Args: cli.Want()}
+	var detailed bool
+	cli.DetailedFlag(listCmd, &detailed, "there are any")
+	listCmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		entries, err := api.Outbox(cmd.Context())
+		if err != nil {
+			return err
+		}
+		g := cli.Columns("seq", "age", "actor", "intent", "ops", "bytes")
+		g.Right = []int{0, 4, 5}
+		for _, e := range entries {
+			g.Add(e.Seq, c.Now().Sub(e.At).Round(time.Second), e.Actor, e.Intent, len(e.Ops), e.Bytes)
+		}
+		if err := c.Print(cli.List(entries), g.Render); err != nil {
+			return err
+		}
+		return cli.Attention(detailed && len(entries) > 0)
+	}
+	return cli.Grouped(&cobra.Command{Use: "outbox", Short: "Edits on their way to the master"}, listCmd)
+}

@@ -1,0 +1,42 @@
+package data
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+type revealedText struct {
+	SchemaVersion int `json:"schema_version"`
+	api.Revealed
+}
+
+func recordReveal(c *cli.Env) *cobra.Command {
+	var why string
+	cmd := &cobra.Command{
+		Use: "reveal ENTITY ID FIELD", Short: "Show what is sealed in a field of a record", Args: cli.Want("ENTITY", "ID", "FIELD"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `Show what is sealed in a field of a record, if your role lets you reveal it. It is on
+record that you have seen it, and why, before it is shown.`,
+		Example: `  tradepost record reveal contact 0197a3c4-0000-7000-8000-000000000001 national_id --reason "passport check, case 4711"`,
+	}
+	cmd.Flags().StringVar(&why, "reason", "", "why you have to see it")
+	if err := cmd.MarkFlagRequired("reason"); err != nil {
+		panic(err)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		value, err := cl.Reveal(cmd.Context(), args[0], args[1], args[2], why)
+		if err != nil {
+			return err
+		}
+		return c.Print(revealedText{cli.SchemaVersion, api.Revealed{ID: args[1], Field: args[2], Value: value}}, func(w io.Writer) { fmt.Fprintln(w, cli.Cell(value)) })
+	}
+	return cmd
+}

@@ -1,0 +1,122 @@
+package data
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func reportList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "Your saved reports and the shared ones", Args: cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			reports, err := api.SavedReports(cmd.Context())
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("name", "by", "shared", "entity", "group", "measure", "period", "filter")
+			for _, r := range reports {
+				shared := ""
+				if r.Shared {
+					shared = "yes"
+				}
+				g.Add(r.Name, r.By, shared, r.Entity, r.Group, r.Measure, r.Period, r.Filter)
+			}
+			return c.Print(cli.List(reports), g.Render)
+		},
+	}
+}
+
+func reportSave(c *cli.Env) *cobra.Command {
+	var s api.Summary
+	var r api.SavedReport
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "save ENTITY NAME", Short: "Keep a report under a name; one of yours that has it is replaced", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)' --filter 'stage == "Closed Won"' --period close_date:last_12_months --shown line --shared`,
+	}
+	reportFlags(c, cmd, &s)
+	f := cmd.Flags()
+	f.StringVar(&r.Shown, "shown", "table", "how the app shows it: table, pivot, bars, line, funnel, map or number")
+	f.BoolVar(&r.Shared, "shared", false, "everybody sees it")
+	f.StringVar(&r.Description, "description", "", "what it is for")
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		r.Entity, r.Name = args[0], args[1]
+		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = s.Group, s.Measure, s.Filter, s.Period, s.Sort, s.Limit, s.Currency, s.RateDate
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			return cl.SaveReport(ctx, r, w)
+		})
+	}
+	return cmd
+}
+
+func reportRun(c *cli.Env) *cobra.Command {
+	var format, language string
+	cmd := &cobra.Command{
+		Use: "run NAME", Short: "Show a saved report, or write it into a file", Args: cli.Want("NAME"),
+		Example: `  tradepost report run "Revenue by month"
+  tradepost report run "Revenue by month" --format pdf --language fr >revenue.pdf`,
+	}
+	cmd.Flags().StringVar(&format, "format", "", "write a file to standard output: csv or pdf")
+	cmd.Flags().StringVar(&language, "language", "", "of the file: en, fr, es or sk")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		r, err := findReport(cmd.Context(), api, args[0])
+		if err != nil {
+			return err
+		}
+		if format != "" {
+			return api.ReportFile(cmd.Context(), r, format, language, c.Stdout)
+		}
+		s := r.Summary()
+		s.Titles = c.Form == cli.FormTable
+		return showReport(cmd.Context(), c, api, s)
+	}
+	return cmd
+}
+
+func reportRemove(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{Use: "remove NAME", Short: "Forget a saved report; the records stay", Args: cli.Want("NAME")}
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			r, err := findReport(ctx, api, args[0])
+			if err != nil {
+				return client.Edited{}, err
+			}
+			return api.Delete(ctx, "saved_report", r.ID, "", w)
+		})
+	}
+	return cmd
+}
+
+// findReport returns the saved report that a name or an id stands for.
+func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedReport, error) {
+	reports, err := cl.SavedReports(ctx)
+	var known []string
+	for _, r := range reports {
+		if r.ID == name || crm.FoldText(r.Name) == crm.FoldText(name) {
+			return r, nil
+		}
+		known = append(known, r.Name)
+	}
+	if err == nil {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "there is no saved report of this name that you see" + query.Suggest(name, known)}
+	}
+	return api.SavedReport{}, err
+}

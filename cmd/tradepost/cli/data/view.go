@@ -1,0 +1,170 @@
+package data
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func viewCommand(c *cli.Env) *cobra.Command {
+	return cli.Grouped(&cobra.Command{
+		Use: "view", Short: "Lists kept under a name",
+		Long: `Keep a list under a name: record list ENTITY --view NAME shows it again. A view is
+yours, or everybody's with --shared. Nobody else sees yours but an administrator.`,
+	}, viewList(c), viewSave(c), viewRemove(c))
+}
+
+func viewList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "list [ENTITY]", Short: "Your views and the shared ones", Args: cli.Want("[ENTITY]"), ValidArgsFunction: c.Live(cli.EntityNames),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			views, err := api.Views(cmd.Context(), append(args, "")[0])
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("entity", "name", "by", "shared", "filter", "columns", "sort", "group")
+			for _, v := range views {
+				shared := ""
+				if v.Shared {
+					shared = "yes"
+				}
+				g.Add(v.Entity, v.Name, v.By, shared, v.Filter, v.Fields, v.Sort, v.Group)
+			}
+			return c.Print(cli.List(views), g.Render)
+		},
+	}
+}
+
+func viewSave(c *cli.Env) *cobra.Command {
+	var v api.View
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "save ENTITY NAME", Short: "Keep a list under a name; one of that name is replaced", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost view save opportunity "Closing soon" --filter 'probability >= 0.5' --fields name,amount,close_date --sort close_date --group stage --shared`,
+	}
+	f := cmd.Flags()
+	f.StringVar(&v.Filter, "filter", "", "which records")
+	f.StringVar(&v.Fields, "fields", "", "columns, such as name,stage")
+	f.StringVar(&v.Sort, "sort", "", "fields to sort by, a minus before those that descend")
+	f.StringVar(&v.Group, "group", "", "field by whose values the records stand together")
+	f.BoolVar(&v.Shared, "shared", false, "everybody sees it")
+	c.CompleteFlag(cmd, "fields", cli.FieldList)
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		v.Entity, v.Name = args[0], args[1]
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+			return cl.SaveView(ctx, v, w)
+		})
+	}
+	return cmd
+}
+
+func viewRemove(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{Use: "remove ENTITY NAME", Short: "Forget a view; the records stay", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames)}
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			v, err := findView(ctx, api, args[0], args[1])
+			if err != nil {
+				return client.Edited{}, err
+			}
+			return api.Delete(ctx, "saved_view", v.ID, "", w)
+		})
+	}
+	return cmd
+}
+
+// findView returns the view that a name or an id stands for.
+func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
+	views, err := cl.Views(ctx, entity)
+	var known []string
+	for _, v := range views {
+		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
+			return v, nil
+		}
+		known = append(known, v.Name)
+	}
+	if err == nil {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "you have no such view of " + entity + query.Suggest(name, known)}
+	}
+	return api.View{}, err
+}
+
+func favouriteCommand(c *cli.Env) *cobra.Command {
+	var add, remove cli.WaitFlag
+	adding := &cobra.Command{
+		Use: "add ENTITY ID", Short: "Keep a record at hand", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return cli.Edit(c, cmd, &add, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+				return api.AddFavourite(ctx, args[0], args[1], w)
+			})
+		},
+	}
+	removing := &cobra.Command{
+		Use: "remove ID", Short: "Make a record no favourite any more", Args: cli.Want("ID"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return cli.Edit(c, cmd, &remove, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+				return api.RemoveFavourite(ctx, args[0], w)
+			})
+		},
+	}
+	add.Register(adding)
+	remove.Register(removing)
+	listing := &cobra.Command{
+		Use: "list", Short: "Your favourites", Args: cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			hits, err := api.Favourites(cmd.Context())
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("entity", "title", "id")
+			for _, h := range hits {
+				g.Add(h.Entity, h.Title, h.ID)
+			}
+			return c.Print(cli.List(hits), g.Render)
+		},
+	}
+	return cli.Grouped(&cobra.Command{Use: "favourite", Short: "Records that you want at hand"}, listing, adding, removing)
+}
+
+func tagCommand(c *cli.Env) *cobra.Command {
+	var field string
+	cmd := &cobra.Command{
+		Use: "list ENTITY", Short: "Tags in use, the most frequent first", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `Show which tags the records of an entity have, and how many records have each.
+record update and mass update change them.`,
+	}
+	cmd.Flags().StringVar(&field, "field", "tags", "another field that holds a set")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		tags, err := api.Tags(cmd.Context(), args[0], field)
+		if err != nil {
+			return err
+		}
+		g := cli.Columns("tag", "records")
+		g.Right = []int{1}
+		for _, t := range tags {
+			g.Add(t.Tag, t.Count)
+		}
+		return c.Print(cli.List(tags), g.Render)
+	}
+	return cli.Grouped(&cobra.Command{Use: "tag", Short: "Tags of records"}, cmd)
+}

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"encoding/json"
+	"math/big"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm/derive"
+)
+
+// MoneyText returns an amount of a report for people: rounded half away from zero
+// to the minor unit of its currency, with the digits grouped. It is not ok if raw
+// is no amount with a currency.
+func MoneyText(raw json.RawMessage) (text string, ok bool) {
+	var m struct{ Amount, Currency string }
+	if len(raw) == 0 || raw[0] != '{' || json.Unmarshal(raw, &m) != nil || m.Currency == "" {
+		return "", false
+	}
+	amount, ok := new(big.Rat).SetString(m.Amount)
+	if !ok {
+		return "", false
+	}
+	return GroupDigits(amount.FloatString(int(derive.MinorDigits(m.Currency)))) + " " + m.Currency, true
+}
+
+// GroupDigits puts a comma between groups of three digits before the point of a
+// plain decimal number.
+func GroupDigits(number string) string {
+	sign, digits := "", number
+	if strings.HasPrefix(digits, "-") {
+		sign, digits = "-", digits[1:]
+	}
+	whole, fraction, _ := strings.Cut(digits, ".")
+	out := sign
+	for i, d := range whole {
+		if i > 0 && (len(whole)-i)%3 == 0 {
+			out += ","
+		}
+		out += string(d)
+	}
+	if fraction != "" {
+		out += "." + fraction
+	}
+	return out
+}

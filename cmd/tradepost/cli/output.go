@@ -1,0 +1,244 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+	"gopkg.in/yaml.v3"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+)
+
+// A done says what a command did that has nothing else to print.
+type done struct {
+	SchemaVersion int    `json:"schema_version"`
+	Done          string `json:"done"`
+	Subject       string `json:"subject,omitempty"`
+}
+
+// PrintDone prints the result of a command that returns no data, such as "removed" and "node 3".
+func PrintDone(c *Env, what, subject string) error {
+	return c.Print(done{SchemaVersion, what, subject}, func(w io.Writer) { fmt.Fprintln(w, Cell(what+" "+subject)) })
+}
+
+// SchemaVersion counts changes to what -o json prints that a script could trip
+// over: a member renamed, removed or given another meaning.
+const SchemaVersion = 1
+
+// The forms of output.
+const (
+	FormTable = "table"
+	FormJSON  = "json"
+	FormYAML  = "yaml"
+)
+
+// A Listing is what a command that lists things prints.
+type Listing[T any] struct {
+	SchemaVersion int `json:"schema_version"`
+	Items         []T `json:"items"`
+}
+
+// List wraps items for output. Nil becomes an empty list.
+func List[T any](items []T) Listing[T] {
+	if items == nil {
+		items = []T{}
+	}
+	return Listing[T]{SchemaVersion, items}
+}
+
+// A Detail is what a command about one thing prints.
+type Detail[T any] struct {
+	SchemaVersion int `json:"schema_version"`
+	Item          T   `json:"item"`
+}
+
+// One wraps a single item for output.
+func One[T any](item T) Detail[T] { return Detail[T]{SchemaVersion, item} }
+
+// Note writes a line for people to standard error.
+func (c *Env) Note(format string, args ...any) {
+	fmt.Fprintln(c.Stderr, Visible(fmt.Sprintf(format, args...)))
+}
+
+// Print writes v in the form that -o asks for; asTable writes it for people.
+func (c *Env) Print(v any, asTable func(w io.Writer)) error {
+	if c.Form == FormTable {
+		var b bytes.Buffer
+		asTable(&b)
+		_, err := c.Stdout.Write(b.Bytes())
+		return err
+	}
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
+	if c.Form == FormYAML {
+		if b, err = ToYAML(b); err != nil {
+			return err
+		}
+	} else {
+		b = append(b, '\n')
+	}
+	_, err = c.Stdout.Write(b)
+	return err
+}
+
+// ToYAML rewrites JSON, which is YAML of another style, in the style people know.
+func ToYAML(b []byte) ([]byte, error) {
+	var n yaml.Node
+	if err := yaml.Unmarshal(b, &n); err != nil {
+		return nil, err
+	}
+	block(&n)
+	var out bytes.Buffer
+	e := yaml.NewEncoder(&out)
+	e.SetIndent(2)
+	if err := e.Encode(&n); err != nil {
+		return nil, err
+	}
+	return out.Bytes(), e.Close()
+}
+
+func block(n *yaml.Node) {
+	n.Style = 0
+	for _, k := range n.Content {
+		block(k)
+	}
+}
+
+// A Grid is a table for people: a line of column names, then the rows.
+type Grid struct {
+	Names  []string
+	Rows   [][]string
+	Right  []int // columns of numbers
+	Footer []string
+	Whole  bool // the last column is for reading, however long
+}
+
+// Columns returns an empty table with the given column names.
+func Columns(names ...string) *Grid { return &Grid{Names: names} }
+
+// Add appends a row. Each value is sanitized and truncated by [Cell].
+func (g *Grid) Add(cells ...any) {
+	row := make([]string, len(cells))
+	for i, c := range cells {
+		if row[i] = Cell(c); g.Whole && i == len(cells)-1 {
+			row[i] = strings.TrimSpace(Visible(fmt.Sprint(c)))
+		}
+	}
+	g.Rows = append(g.Rows, row)
+}
+
+// Render writes the table.
+func (g *Grid) Render(w io.Writer) {
+	t := table.NewWriter()
+	style := table.StyleDefault
+	style.Options = table.Options{}
+	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
+	style.Format = table.FormatOptions{Header: text.FormatUpper}
+	t.SetStyle(style)
+	t.AppendHeader(cells(g.Names))
+	for _, r := range g.Rows {
+		t.AppendRow(cells(r))
+	}
+	if g.Footer != nil {
+		t.AppendFooter(cells(g.Footer))
+	}
+	var configs []table.ColumnConfig
+	for _, i := range g.Right {
+		configs = append(configs, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight, AlignFooter: text.AlignRight})
+	}
+	t.SetColumnConfigs(configs)
+	for line := range strings.Lines(t.Render()) {
+		fmt.Fprintln(w, strings.TrimRight(line, " \n"))
+	}
+}
+
+func cells(list []string) table.Row {
+	row := make(table.Row, len(list))
+	for i, s := range list {
+		row[i] = s
+	}
+	return row
+}
+
+// maxCell bounds a cell of a table, in characters.
+const maxCell = 60
+
+// Cell shows a value in a table: one line, without anything that could steer the
+// terminal, and not endlessly long.
+func Cell(v any) string {
+	s := strings.TrimSpace(Visible(fmt.Sprint(v)))
+	if r := []rune(s); len(r) > maxCell {
+		s = string(r[:maxCell-1]) + "…"
+	}
+	return s
+}
+
+// Visible replaces what is not seen: line breaks by blanks, control and format
+// characters (escape sequences, changes of direction) by U+FFFD.
+func Visible(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == '\n' || r == '\t' || r == '\r':
+			return ' '
+		case unicode.IsControl(r) || unicode.Is(unicode.Cf, r) && r != '\u200d' && r != '\u200c':
+			return unicode.ReplacementChar
+		}
+		return r
+	}, s)
+}
+
+// PrintInvitation writes the link for who is to pass it on, or whom it was sent to.
+func PrintInvitation(cl *client.Client, in api.Invitation) func(io.Writer) {
+	return func(w io.Writer) {
+		if in.SentTo != "" {
+			fmt.Fprintln(w, "sent to", in.SentTo)
+			return
+		}
+		fmt.Fprintln(w, strings.TrimRight(cl.BaseURL, "/")+in.Path)
+	}
+}
+
+// ItemGrid shows fields of records; "id" is the record's own.
+func ItemGrid(items []api.Item, fields []string) *Grid {
+	g := Columns(fields...)
+	for i := range items {
+		row := make([]any, len(fields))
+		for j, f := range fields {
+			if row[j] = items[i].Text(f); f == "id" {
+				row[j] = items[i].ID
+			}
+		}
+		g.Add(row...)
+	}
+	return g
+}
+
+// Count says how many there are of what has a regular plural.
+func Count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
+
+// Size says a number of bytes for people.
+func Size(n int64) string {
+	switch {
+	case n < 1<<10:
+		return fmt.Sprintf("%d bytes", n)
+	case n < 1<<20:
+		return fmt.Sprintf("%.1f KiB", float64(n)/(1<<10))
+	case n < 1<<30:
+		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+	}
+	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+}
