@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -53,6 +54,14 @@ func (n *Node) apiConfig() httpapi.Config {
 func (n *Node) jobsConfig() jobs.Config {
 	return jobs.Config{Dir: n.set.data("jobs"), Node: n.app.Trusted(app.Job), Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
 		Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
+}
+
+func (n *Node) retention() *privacy.Retention {
+	return &privacy.Retention{Node: n.API(), Self: n.id.Node, Leading: n.master.Leading, Purge: n.purge, Forget: n.master.Forget, Now: n.env.Now, Rand: n.env.Rand, Logger: n.log()}
+}
+
+func (n *Node) resealer() *privacy.Resealer {
+	return &privacy.Resealer{Node: n.API(), Site: n.id.Site, Keys: n.keys, Leading: func() bool { return n.master.Status().Leads }, Now: n.env.Now, Logger: n.log()}
 }
 
 func (n *Node) authenticate(header string) (string, error) {

@@ -11,11 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/store"
 )
 
 // Every node keeps a list of the persons who were erased, beside its records: a backup from before
@@ -57,20 +56,10 @@ func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env En
 	if err != nil || len(persons) == 0 {
 		return 0, err
 	}
-	err = isolated(ctx, s, id, dir, env, func(m *master.Master) error {
-		for _, who := range persons {
-			edits, err := erasing(ctx, m, who, env)
-			if err != nil {
-				return err
-			}
-			for _, req := range edits {
-				if _, err := m.Commit(ctx, req); err != nil {
-					return err
-				}
-			}
-			again += min(1, len(edits))
-		}
-		return nil
+	err = isolated(ctx, s, id, dir, env, func(m *master.Master) (err error) {
+		node := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now}).Trusted(app.System)
+		again, err = privacy.EraseAgain(ctx, node, persons, env.Now, env.Rand)
+		return err
 	})
 	return again, err
 }
@@ -119,21 +108,6 @@ func awaitReady(ctx context.Context, m *master.Master) error {
 		}
 	}
 	return nil
-}
-
-// erasing returns the edits that erase a person, none if that is done.
-func erasing(ctx context.Context, m *master.Master, who string, env Env) (edits []crm.Request, err error) {
-	now := env.Now()
-	_, err = m.Read(ctx, crm.Demand{Level: crm.Leader}, func(rd *store.Reader) error {
-		all := recordsIn(rd)
-		rules, _, err := privacy.Rules(all)
-		if err != nil {
-			return err
-		}
-		edits, err = privacy.Again(all, who, privacy.Holds(rules), now, rd.Token, func() crm.RecordID { return crm.NewRecordID(now, env.Rand) })
-		return err
-	})
-	return edits, err
 }
 
 // A deaf listener hears nobody.

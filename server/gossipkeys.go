@@ -127,7 +127,7 @@ func (n *Node) gossipKeyDue(ctx context.Context, now time.Time) (bool, error) {
 
 // removedSince reports whether a node was removed from the cluster since a time.
 func (n *Node) removedSince(ctx context.Context, since time.Time) (removed bool, err error) {
-	err = n.look(ctx, func(rd *store.Reader) error {
+	_, err = n.master.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		removed = false
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {

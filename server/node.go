@@ -182,7 +182,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel(nil)
 	var loops []func(context.Context) error
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.keepPrivacy, n.reseal)
+		loops = append(loops, n.master.Run, n.retention().Run, n.resealer().Run)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}

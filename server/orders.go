@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/store"
@@ -283,7 +284,7 @@ func (o *orders) windDown(ctx context.Context) error {
 func (o *orders) answer(ctx context.Context, what string, to discovery.Order, op crm.Op) error {
 	ctx, cancel := context.WithTimeout(ctx, restartPatience)
 	defer cancel()
-	_, err := o.node.bare().Commit(ctx, crm.Request{Actor: "cluster", Intent: "node." + what, Ops: []crm.Op{op}})
+	_, err := o.node.app.Commit(ctx, app.Caller{Actor: app.ClusterActor, Channel: app.System}, crm.Request{Intent: "node." + what, Ops: []crm.Op{op}})
 	o.answered[to.Rev] = err == nil
 	return err
 }

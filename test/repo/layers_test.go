@@ -146,14 +146,10 @@ func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
 	})
 }
 
-// maintenance lists the files of the server that commit to the node without app.Write. They edit
-// on the node's own behalf, never for a caller. Do not add to the list.
-var maintenance = []string{"server/erased.go", "server/orders.go", "server/privacy.go", "server/reseal.go"}
 
 // TestLayers_CommitsGoThroughApp looks for calls of Node.Commit, which has two arguments where
 // App.Commit has three. The demo calls it on App.Trusted, which runs app.Write.
 func TestLayers_CommitsGoThroughApp(t *testing.T) {
-	var found []string
 	sources(t, func(file, pkg string) {
 		if slices.Contains([]string{"app", "replica", "master", "test"}, folder(pkg)) || pkg == "server/demo" {
 			return
@@ -165,15 +161,12 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 		ast.Inspect(f, func(n ast.Node) bool {
 			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) == 2 {
 				if sel, ok := call.Fun.(*ast.SelectorExpr); ok && sel.Sel.Name == "Commit" {
-					found = append(found, file)
+					t.Errorf("%s calls Node.Commit: use app.Write", file)
 				}
 			}
 			return true
 		})
 	})
-	if found = slices.Compact(found); !slices.Equal(found, maintenance) {
-		t.Errorf("Node.Commit is called in %v, want only in %v: use app.Write", found, maintenance)
-	}
 }
 
 // callers are the files that may make an HTTP client: they call nodes, at addresses that whoever

@@ -1,17 +1,22 @@
-package server
+package privacy
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 const (
+	// resealEvery is the time between two checks of the records that have changed.
+	resealEvery = time.Second
 	// sweepEvery is the time between two looks at all sealed values.
 	sweepEvery = 24 * time.Hour
 	// dropAfter is how long after it was replaced a root is dropped. By then nobody restores a
@@ -21,11 +26,21 @@ const (
 	resealed = 100
 )
 
-// reseal has the master that leads seal values anew which are not as they would be sealed now:
-// their record has moved to another territory, or there is a new root. It looks at what changes,
-// and now and then at everything.
-func (n *Node) reseal(ctx context.Context) error {
-	tick := time.NewTicker(keysEvery)
+// A Resealer is the background task by which the leader re-encrypts values that are not under the
+// current key: their record has moved to another territory, or there is a new root key. It checks
+// the records that change, and all records once a day. All fields are required.
+type Resealer struct {
+	Node    app.Node // from [app.App.Trusted]
+	Site    string   // name of the node's site
+	Keys    *keyring.Keeper
+	Leading func() bool
+	Now     func() time.Time
+	Logger  *slog.Logger
+}
+
+// Run works until ctx ends and then returns nil. A step that fails is logged and retried.
+func (s *Resealer) Run(ctx context.Context) error {
+	tick := time.NewTicker(resealEvery)
 	defer tick.Stop()
 	var changes <-chan crm.Change
 	var swept time.Time
@@ -33,7 +48,7 @@ func (n *Node) reseal(ctx context.Context) error {
 	changed := map[store.RecordKey]bool{}
 	for {
 		if changes == nil {
-			changes, swept = n.bare().Subscribe(ctx), time.Time{}
+			changes, swept = s.Node.Subscribe(ctx), time.Time{}
 		}
 		select {
 		case <-ctx.Done():
@@ -47,20 +62,20 @@ func (n *Node) reseal(ctx context.Context) error {
 			continue
 		case <-tick.C:
 		}
-		root := n.keys.Ring().Current(n.env.Now())
-		if root == nil || !n.master.Status().Leads {
+		root := s.Keys.Ring().Current(s.Now())
+		if root == nil || !s.Leading() {
 			clear(changed)
 			swept = time.Time{}
 			continue
 		}
 		var err error
-		if n.env.Now().Sub(swept) >= sweepEvery || root.ID != under {
+		if s.Now().Sub(swept) >= sweepEvery || root.ID != under {
 			clear(changed)
-			if err = n.sweep(ctx); err == nil {
-				swept, under = n.env.Now(), root.ID
+			if err = s.sweep(ctx); err == nil {
+				swept, under = s.Now(), root.ID
 			}
 		} else if len(changed) > 0 {
-			_, err = n.sealAnew(ctx, func(r *store.Reader) (out []*crm.Record, err error) {
+			_, err = s.sealAnew(ctx, func(r *store.Reader) (out []*crm.Record, err error) {
 				for k := range changed {
 					if e := r.Schema().EntityByID(k.Entity); e == nil || len(sealedFields(e)) == 0 {
 						continue
@@ -80,7 +95,7 @@ func (n *Node) reseal(ctx context.Context) error {
 			}
 		}
 		if err != nil && ctx.Err() == nil {
-			n.log().Warn("sealed values are not all under the newest keys yet", "error", err)
+			s.Logger.Warn("sealed values are not all under the newest keys yet", "error", err)
 		}
 	}
 }
@@ -95,9 +110,9 @@ func sealedFields(e *crm.Entity) (out []*crm.Field) {
 }
 
 // sweep looks at all sealed values, page by page, and then drops roots that nobody needs.
-func (n *Node) sweep(ctx context.Context) error {
+func (s *Resealer) sweep(ctx context.Context) error {
 	var entities []string
-	_, err := n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err := s.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
 		entities = entities[:0]
 		for _, e := range r.Schema().Entities {
 			if len(sealedFields(e)) > 0 {
@@ -111,7 +126,7 @@ func (n *Node) sweep(ctx context.Context) error {
 		l := query.List{Limit: query.MaxLimit}
 		for more := true; more && err == nil; more = l.Cursor != "" {
 			var some int
-			some, err = n.sealAnew(ctx, func(r *store.Reader) ([]*crm.Record, error) {
+			some, err = s.sealAnew(ctx, func(r *store.Reader) ([]*crm.Record, error) {
 				l.Entity = r.Schema().Entity(name)
 				page, err := r.List(l)
 				l.Cursor = page.Next
@@ -123,20 +138,20 @@ func (n *Node) sweep(ctx context.Context) error {
 	if err != nil || stay > 0 { // their keys are still needed
 		return err
 	}
-	return n.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Retire(n.env.Now().Add(-dropAfter)), nil })
+	return s.Keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Retire(s.Now().Add(-dropAfter)), nil })
 }
 
 // sealAnew seals anew what is stale in the records that read returns, and returns how many of them
 // stay as they are because the masters refuse it.
-func (n *Node) sealAnew(ctx context.Context, read func(*store.Reader) ([]*crm.Record, error)) (stay int, err error) {
+func (s *Resealer) sealAnew(ctx context.Context, read func(*store.Reader) ([]*crm.Record, error)) (stay int, err error) {
 	var ops []crm.Op
-	_, err = n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err = s.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
 		ops = ops[:0]
 		records, err := read(r)
 		if err != nil {
 			return err
 		}
-		edge := n.keys.Edge(r, n.id.Site)
+		edge := s.Keys.Edge(r, s.Site)
 		for _, rec := range records {
 			op := crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Seen: r.Token(rec)}
 			for _, f := range sealedFields(r.Schema().EntityByID(rec.Entity)) {
@@ -146,7 +161,7 @@ func (n *Node) sealAnew(ctx context.Context, read func(*store.Reader) ([]*crm.Re
 				}
 				anew, err := edge.Anew(v, f, rec)
 				if err != nil {
-					n.log().Debug("a sealed value stays as it is", "record", rec.ID, "field", f.Name, "error", err)
+					s.Logger.Debug("a sealed value stays as it is", "record", rec.ID, "field", f.Name, "error", err)
 					continue
 				}
 				op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: anew})
@@ -161,7 +176,7 @@ func (n *Node) sealAnew(ctx context.Context, read func(*store.Reader) ([]*crm.Re
 		some := ops[:min(len(ops), resealed)]
 		ops = ops[len(some):]
 		var refused int
-		refused, err = n.commitAnew(ctx, some)
+		refused, err = s.commitAnew(ctx, some)
 		stay += refused
 	}
 	return stay, err
@@ -169,18 +184,18 @@ func (n *Node) sealAnew(ctx context.Context, read func(*store.Reader) ([]*crm.Re
 
 // commitAnew makes the edit, and returns how many ops were refused. Then they are tried in smaller
 // parts: one record that breaks a rule must not keep the others under old keys.
-func (n *Node) commitAnew(ctx context.Context, ops []crm.Op) (refused int, err error) {
-	_, err = n.bare().Commit(ctx, crm.Request{Actor: "cluster", Intent: crm.IntentSealAnew, Ops: ops})
+func (s *Resealer) commitAnew(ctx context.Context, ops []crm.Op) (refused int, err error) {
+	_, err = s.Node.Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: crm.IntentSealAnew, Ops: ops})
 	switch code := crm.CodeOf(err); {
 	case err == nil:
 		return 0, nil
 	case code == crm.CodeUnavailable || code == crm.CodeNoLeader || code == crm.CodeTimeout || code == crm.CodeStale:
 		return 0, err
 	case len(ops) == 1:
-		n.log().Warn("a sealed value stays under older keys, which are kept for it", "record", ops[0].Record, "error", err)
+		s.Logger.Warn("a sealed value stays under older keys, which are kept for it", "record", ops[0].Record, "error", err)
 		return 1, nil
 	}
-	first, err := n.commitAnew(ctx, ops[:len(ops)/2])
-	second, other := n.commitAnew(ctx, ops[len(ops)/2:])
+	first, err := s.commitAnew(ctx, ops[:len(ops)/2])
+	second, other := s.commitAnew(ctx, ops[len(ops)/2:])
 	return first + second, errors.Join(err, other)
 }
