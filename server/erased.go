@@ -6,14 +6,12 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/privacy"
-	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/master"
 )
 
@@ -28,21 +26,6 @@ func readErased(s Settings) ([]string, error) {
 		return nil, err
 	}
 	return strings.Fields(string(b)), nil
-}
-
-// noteErased adds persons to the list.
-func (n *Node) noteErased(persons []string) error {
-	n.noting.Lock()
-	defer n.noting.Unlock()
-	noted, err := readErased(n.set)
-	if err != nil {
-		return err
-	}
-	all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(noted), persons...))))
-	if len(all) == len(noted) {
-		return nil
-	}
-	return atomicfile.Write(n.set.path(erasedName), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }
 
 // againTime bounds how long a master alone takes to begin.

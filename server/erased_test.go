@@ -68,10 +68,11 @@ func testRestoreErasesAgain(t *testing.T) {
 // who was erased.
 func TestNoteErased(t *testing.T) {
 	n := &Node{set: Settings{Dir: t.TempDir()}}
+	keys := keySync{node: n}
 	var noting sync.WaitGroup
 	for i := range 20 {
 		noting.Go(func() {
-			if err := n.noteErased([]string{fmt.Sprint("contact:", i)}); err != nil {
+			if err := keys.noteErased([]string{fmt.Sprint("contact:", i)}); err != nil {
 				t.Error(err)
 			}
 		})

@@ -28,27 +28,46 @@ const (
 	gossipKeyGrace = 3 * time.Minute // from then on until the one before is dropped
 )
 
-func (n *Node) watchGossipKey() {
-	n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "gossip_key_age_seconds", Help: "How long the key of gossip is in force. A new one comes once a month; 0: it is that with which the node joined."}, func() float64 {
-		if since := n.gossipKeySince(); !since.IsZero() {
-			return n.env.Now().Sub(since).Seconds()
+// A gossipKeyring holds a node's gossip keys and installs them as they come into force.
+type gossipKeyring struct {
+	node       *Node
+	keys       *keyring.Keeper
+	joinedWith []byte // the key that the node received when it joined; nil: it does not gossip
+}
+
+// Run installs the current keys once a second until ctx ends.
+func (g *gossipKeyring) Run(ctx context.Context) error {
+	for {
+		if err := g.use(); err != nil {
+			g.node.log().Warn("gossip goes on with the keys that it had", "error", err)
+		}
+		if !sleep(ctx, keysEvery) {
+			return nil
+		}
+	}
+}
+
+func (g *gossipKeyring) registerMetrics() {
+	g.node.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "gossip_key_age_seconds", Help: "How long the key of gossip is in force. A new one comes once a month; 0: it is that with which the node joined."}, func() float64 {
+		if since := g.since(); !since.IsZero() {
+			return g.node.env.Now().Sub(since).Seconds()
 		}
 		return 0
 	}))
 }
 
-// gossipKeySince returns from when on the key is in force that gossip is sealed with; zero if the
+// since returns from when on the key is in force that gossip is sealed with; zero if the
 // node was given none since it joined.
-func (n *Node) gossipKeySince() time.Time {
-	if x := n.talk.Ring().Current(n.env.Now()); x != nil {
+func (g *gossipKeyring) since() time.Time {
+	if x := g.keys.Ring().Current(g.node.env.Now()); x != nil {
 		return time.UnixMilli(x.From).UTC()
 	}
 	return time.Time{}
 }
 
-// giveGossipKeys answers a node that asks for them after those of sealed fields.
-func (n *Node) giveGossipKeys(c net.Conn, whole bool) error {
-	err := n.talk.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
+// give answers a node that asks for them after those of sealed fields.
+func (g *gossipKeyring) give(c net.Conn, whole bool) error {
+	err := g.keys.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
 		if whole {
 			return r
 		}
@@ -60,12 +79,13 @@ func (n *Node) giveGossipKeys(c net.Conn, whole bool) error {
 	return err
 }
 
-// useGossipKeys has gossip go by the keys as they are now.
-func (n *Node) useGossipKeys() error {
-	if n.joinedWith == nil {
+// use has gossip go by the keys as they are now.
+func (g *gossipKeyring) use() error {
+	n := g.node
+	if g.joinedWith == nil {
 		return nil // it does not gossip
 	}
-	keys := gossipKeys(n.talk.Ring(), n.joinedWith, n.env.Now())
+	keys := gossipKeys(g.keys.Ring(), g.joinedWith, n.env.Now())
 	if n.master != nil {
 		return n.master.UseGossipKeys(keys...)
 	}
@@ -93,25 +113,26 @@ func gossipKeys(r *fieldcrypt.Ring, joinedWith []byte, now time.Time) (keys [][]
 	return keys
 }
 
-// tendGossipKeys has the master that leads make a new key when it is time, and drop old ones.
-func (n *Node) tendGossipKeys(ctx context.Context) error {
+// tend has the master that leads make a new key when it is time, and drop old ones.
+func (g *gossipKeyring) tend(ctx context.Context) error {
+	n := g.node
 	if !n.master.Status().Leads || n.master.Ready() != nil {
 		return nil
 	}
 	now := n.env.Now()
-	due, err := n.gossipKeyDue(ctx, now)
+	due, err := g.due(ctx, now)
 	if err != nil {
 		return err
 	}
 	if !due {
-		return n.talk.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Retire(now.Add(-gossipKeyGrace)), nil })
+		return g.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Retire(now.Add(-gossipKeyGrace)), nil })
 	}
 	n.log().Info("gossip gets a new key")
-	return n.talk.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Grow(n.env.Rand, now.Add(gossipKeyKnown)) })
+	return g.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Grow(n.env.Rand, now.Add(gossipKeyKnown)) })
 }
 
-func (n *Node) gossipKeyDue(ctx context.Context, now time.Time) (bool, error) {
-	roots := n.talk.Ring().Roots()
+func (g *gossipKeyring) due(ctx context.Context, now time.Time) (bool, error) {
+	roots := g.keys.Ring().Roots()
 	if len(roots) == 0 {
 		return true, nil
 	}
@@ -121,13 +142,13 @@ func (n *Node) gossipKeyDue(ctx context.Context, now time.Time) (bool, error) {
 	case now.Sub(newest) > gossipKeyLife:
 		return true, nil
 	default:
-		return n.removedSince(ctx, newest.Add(-gossipKeyKnown))
+		return g.removedSince(ctx, newest.Add(-gossipKeyKnown))
 	}
 }
 
 // removedSince reports whether a node was removed from the cluster since a time.
-func (n *Node) removedSince(ctx context.Context, since time.Time) (removed bool, err error) {
-	_, err = n.master.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+func (g *gossipKeyring) removedSince(ctx context.Context, since time.Time) (removed bool, err error) {
+	_, err = g.node.master.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		removed = false
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {

@@ -62,9 +62,9 @@ func TestGossipConfig(t *testing.T) {
 	n.set.Listen.Gossip = "127.0.0.1:0"
 	must(t, os.WriteFile(n.set.path("gossip.key"), bytes.Repeat([]byte{1}, 32), 0o600))
 	var err error
-	n.talk, err = keyring.Open(keyring.Config{Now: n.env.Now})
-	must(t, errors.Join(err, n.talk.Grow()))
-	_, now, err := n.talk.FileKey(0)
+	n.gossipKeys.keys, err = keyring.Open(keyring.Config{Now: n.env.Now})
+	must(t, errors.Join(err, n.gossipKeys.keys.Grow()))
+	_, now, err := n.gossipKeys.keys.FileKey(0)
 	must(t, err)
 	if c, err := n.gossipConfig(); err != nil || !bytes.Equal(c.Key, now[:]) {
 		t.Errorf("gossip begins with a key that is not in use any more; %v", err)
@@ -85,7 +85,7 @@ func testTendGossipKeys(t *testing.T) {
 		}
 		return nil
 	})
-	if got := len(m.talk.Ring().Roots()); got != 1 {
+	if got := len(m.gossipKeys.keys.Ring().Roots()); got != 1 {
 		t.Errorf("gossip has %d new keys, want 1", got)
 	}
 }

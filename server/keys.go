@@ -9,6 +9,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -20,25 +23,32 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
+// A keySync exchanges encryption keys with other nodes and destroys those of erased records.
+type keySync struct {
+	node   *Node
+	tls    *tls.Config // client side of a request for keys
+	noting sync.Mutex  // held while the list of erased persons is updated
+}
+
 // openKeys opens the keyring. A master keeps it in a file; a replica has it from the node above,
 // in memory only, so that a disk that is carried off opens nothing.
 func (n *Node) openKeys(cert *auth.Node, ca *x509.Certificate) (err error) {
-	if n.talk, err = openGossipKeys(n.set, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
+	if n.gossipKeys.keys, err = openGossipKeys(n.set, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
 		return err
 	}
 	if n.id.Role == auth.RoleMaster {
-		n.askKeys = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
+		n.keySync.tls = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
 		n.keys, err = openMasterKeys(n.set.Dir, sealRing, n.env.Now)
 		return err
 	}
-	n.askKeys = auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNKeys)
+	n.keySync.tls = auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNKeys)
 	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now})
 	return err
 }
 
-// giveKeys answers another node that may have the keys of the territories, nil: of all, and of its own vault.
-func (n *Node) giveKeys(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error {
-	err := n.keys.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
+// give answers another node that may have the keys of the territories, nil: of all, and of its own vault.
+func (k *keySync) give(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error {
+	err := k.node.keys.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
 		if territories == nil {
 			return r
 		}
@@ -47,7 +57,7 @@ func (n *Node) giveKeys(c net.Conn, to crm.NodeID, territories []crm.TerritoryID
 	if err != nil {
 		return err
 	}
-	return n.giveGossipKeys(c, territories == nil)
+	return k.node.gossipKeys.give(c, territories == nil)
 }
 
 const (
@@ -59,9 +69,10 @@ const (
 	askTime = 20 * time.Second
 )
 
-// keepKeys keeps the keyring up to date until ctx ends: erasures are carried out, new keys are
+// Run keeps the keyring up to date until ctx ends: erasures are carried out, new keys are
 // fetched, and the first master makes the first ones.
-func (n *Node) keepKeys(ctx context.Context) error {
+func (k *keySync) Run(ctx context.Context) error {
+	n := k.node
 	tick := time.NewTicker(keysEvery)
 	defer tick.Stop()
 	var changes <-chan crm.Change
@@ -73,17 +84,14 @@ func (n *Node) keepKeys(ctx context.Context) error {
 			changes, erasures = n.bare().Subscribe(ctx), true
 		}
 		if erasures && n.bare().Ready() == nil {
-			if err := n.forgetKeys(ctx); err != nil {
+			if err := k.forget(ctx); err != nil {
 				n.log().Warn("an erasure is not carried out yet", "error", err)
 			} else {
 				erasures = false
 			}
 		}
-		if err := n.useGossipKeys(); err != nil {
-			n.log().Warn("gossip goes on with the keys that it had", "error", err)
-		}
 		if above := n.above(); above != of || n.keys.Ring().Empty() || n.env.Now().Sub(asked) >= askEvery {
-			if err := n.fetchKeys(ctx, above); err != nil {
+			if err := k.fetch(ctx, above); err != nil {
 				n.log().Debug("no keys of sealed fields were fetched", "error", err)
 			} else {
 				of, asked = above, n.env.Now()
@@ -118,23 +126,24 @@ func (n *Node) above() string {
 	return ""
 }
 
-// fetchKeys asks the node above, or the other masters. The master that leads makes the first root
+// fetch asks the node above, or the other masters. The master that leads makes the first root
 // if none of them has any.
-func (n *Node) fetchKeys(ctx context.Context, above string) error {
+func (k *keySync) fetch(ctx context.Context, above string) error {
+	n := k.node
 	if n.master == nil {
 		if above == "" {
 			return nil
 		}
-		return n.askForKeys(ctx, above)
+		return k.ask(ctx, above)
 	}
 	var missed error
 	for _, addr := range n.otherMasters(ctx) {
-		if err := n.askForKeys(ctx, addr); err != nil {
+		if err := k.ask(ctx, addr); err != nil {
 			missed = err
 		}
 	}
-	if missed == nil || !n.talk.Ring().Empty() {
-		if err := n.tendGossipKeys(ctx); err != nil {
+	if missed == nil || !n.gossipKeys.keys.Ring().Empty() {
+		if err := n.gossipKeys.tend(ctx); err != nil {
 			return err
 		}
 	}
@@ -165,8 +174,9 @@ func (n *Node) otherMasters(ctx context.Context) (out []string) {
 	return out
 }
 
-func (n *Node) askForKeys(ctx context.Context, addr string) error {
-	return takeKeys(ctx, addr, n.askKeys, n.env, n.keys, n.talk)
+func (k *keySync) ask(ctx context.Context, addr string) error {
+	n := k.node
+	return takeKeys(ctx, addr, k.tls, n.env, n.keys, n.gossipKeys.keys)
 }
 
 // takeKeys asks the node at an address, whom config makes sure of, for the keys that this one may
@@ -200,12 +210,12 @@ func converse(ctx context.Context, addr string, config *tls.Config, env Env, fn 
 	return fn(c)
 }
 
-// forgetKeys destroys the keys of the records that erasures name, and notes who was erased. The
+// forget destroys the keys of the records that erasures name, and notes who was erased. The
 // node must serve.
-func (n *Node) forgetKeys(ctx context.Context) error {
+func (k *keySync) forget(ctx context.Context) error {
 	var forgotten []crm.RecordID
 	var persons []string
-	_, err := n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err := k.node.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
 		forgotten, persons = forgotten[:0], persons[:0]
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityErasure)) {
 			if err != nil {
@@ -217,12 +227,27 @@ func (n *Node) forgetKeys(ctx context.Context) error {
 		return nil
 	})
 	if err == nil {
-		err = n.noteErased(persons)
+		err = k.noteErased(persons)
 	}
 	if err != nil {
 		return err
 	}
-	return n.keys.Forget(forgotten)
+	return k.node.keys.Forget(forgotten)
+}
+
+// noteErased adds persons to the node's list of erased persons.
+func (k *keySync) noteErased(persons []string) error {
+	k.noting.Lock()
+	defer k.noting.Unlock()
+	noted, err := readErased(k.node.set)
+	if err != nil {
+		return err
+	}
+	all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(noted), persons...))))
+	if len(all) == len(noted) {
+		return nil
+	}
+	return atomicfile.Write(k.node.set.path(erasedName), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }
 
 // ImportKeys brings exported keys to the master in dir, which must be stopped: without those of the

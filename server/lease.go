@@ -103,8 +103,8 @@ func (l *lease) load() error {
 	return nil
 }
 
-// run keeps the lease until ctx ends.
-func (l *lease) run(ctx context.Context) error {
+// Run keeps the lease until ctx ends.
+func (l *lease) Run(ctx context.Context) error {
 	tick := time.NewTicker(leaseEvery)
 	defer tick.Stop()
 	for {

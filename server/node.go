@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"log/slog"
@@ -12,7 +11,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -63,13 +61,12 @@ type Node struct {
 	gate       *identity.Gate   // nil without HTTP
 	portal     *identity.Portal // nil without HTTP
 	keys       *keyring.Keeper
-	noting     sync.Mutex      // held by who adds to the list of erased persons
-	talk       *keyring.Keeper // keys of gossip
-	joinedWith []byte          // key of gossip that the node was given when it joined; nil: it does not gossip
-	askKeys    *tls.Config     // client side of asking another node for keys
+	keySync    keySync
+	gossipKeys gossipKeyring
 	backups    *backup.Scheduler
 	rollouts   rollouts
 	fleet      fleet
+	fleetSync  fleetSync
 	orders     orders
 	app        *app.App
 	http       *httpapi.Server
@@ -92,6 +89,7 @@ func Open(s Settings, env Env) (*Node, error) {
 		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
 	}
 	n := &Node{id: id, set: s, env: env, registry: prometheus.NewRegistry()}
+	n.keySync.node, n.gossipKeys.node, n.fleetSync.node = n, n, n
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	build := meter.Gauges("build_info", "Which build this is; always 1.", "version", "goversion")
@@ -117,7 +115,7 @@ func (n *Node) open() error {
 		return err
 	}
 	n.cert, n.ca = cert, ca
-	n.watchGossipKey()
+	n.gossipKeys.registerMetrics()
 	if err := n.openTracer(); err != nil {
 		return err
 	}
@@ -180,35 +178,10 @@ func (n *Node) open() error {
 func (n *Node) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var loops []func(context.Context) error
-	if n.master != nil {
-		loops = append(loops, n.master.Run, n.retention().Run, n.resealer().Run)
-		if n.id.Bootstrap {
-			loops = append(loops, n.bootstrap)
-		}
-	} else {
-		loops = append(loops, n.replica.Run, n.lease.run)
-	}
-	loops = append(loops, n.keepCertificate)
-	loops = append(loops, n.keepKeys)
-	loops = append(loops, n.scrubbers()...)
-	if n.gossip != nil {
-		loops = append(loops, n.gossip.Run)
-	}
-	if n.tracer != nil {
-		loops = append(loops, n.tracer.Run)
-	}
-	if n.backups != nil {
-		loops = append(loops, n.backups.Run)
-	}
-	if n.jobs != nil {
-		loops = append(loops, n.jobs.Run)
-	}
 	if n.http != nil {
 		n.orders.begin(ctx, n)
-		loops = append(loops, n.orders.run, n.rollouts.run)
-		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.keepTold, n.prober.Run)
 	}
+	loops := n.loops()
 	n.announce()
 	stopped := context.AfterFunc(ctx, func() { n.log().Info("the node is stopping") })
 	defer stopped()
@@ -229,6 +202,37 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// loops lists what runs in the background, each in a goroutine of its own.
+func (n *Node) loops() (loops []func(context.Context) error) {
+	if n.master != nil {
+		loops = append(loops, n.master.Run, n.retention().Run, n.resealer().Run)
+		if n.id.Bootstrap {
+			loops = append(loops, n.bootstrap)
+		}
+	} else {
+		loops = append(loops, n.replica.Run, n.lease.Run)
+	}
+	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.gossipKeys.Run)
+	loops = append(loops, n.scrubbers()...)
+	if n.gossip != nil {
+		loops = append(loops, n.gossip.Run)
+	}
+	if n.tracer != nil {
+		loops = append(loops, n.tracer.Run)
+	}
+	if n.backups != nil {
+		loops = append(loops, n.backups.Run)
+	}
+	if n.jobs != nil {
+		loops = append(loops, n.jobs.Run)
+	}
+	if n.http != nil {
+		loops = append(loops, n.orders.Run, n.rollouts.Run)
+		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.fleetSync.Run, n.prober.Run)
+	}
+	return loops
 }
 
 // announce logs where the node can be reached.

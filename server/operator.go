@@ -66,7 +66,7 @@ func (o operator) RotateGossipKey() error {
 		return err
 	}
 	now := o.n.env.Now()
-	return o.n.talk.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+	return o.n.gossipKeys.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		for _, x := range r.Roots() {
 			if wait := time.UnixMilli(x.From).Sub(now); wait > 0 {
 				return r, &crm.Error{Code: crm.CodeGuard, Op: op, Message: "a new key is on its way already, and becomes the primary in " + wait.Round(time.Second).String()}

@@ -74,8 +74,8 @@ func (o *orders) begin(ctx context.Context, n *Node) {
 	}
 }
 
-// run returns nil when ctx ends, or ErrRestart.
-func (o *orders) run(ctx context.Context) error {
+// Run returns nil when ctx ends, or ErrRestart.
+func (o *orders) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if o.changes == nil {
 			o.changes = o.node.bare().Subscribe(ctx)

@@ -32,7 +32,7 @@ func (p peering) Certificates() ([]api.Certificate, error) {
 }
 
 func (p peering) RotateCertificate(ctx context.Context) error {
-	err := p.n.renew(ctx)
+	err := p.n.certRenewer().renew(ctx)
 	if err == nil || p.n.master != nil || crm.CodeOf(err) == crm.CodeRemoved {
 		return err
 	}
@@ -41,7 +41,7 @@ func (p peering) RotateCertificate(ctx context.Context) error {
 }
 
 func (p peering) Gossip() api.Gossip {
-	g := api.Gossip{On: p.n.joinedWith != nil, Members: []api.GossipMember{}, Keys: nameGossipKeys(p.n.talk.Ring(), p.n.env.Now())}
+	g := api.Gossip{On: p.n.gossipKeys.joinedWith != nil, Members: []api.GossipMember{}, Keys: nameGossipKeys(p.n.gossipKeys.keys.Ring(), p.n.env.Now())}
 	for _, m := range p.n.gossiped() {
 		x := api.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
 		if m.RTTKnown {

@@ -69,7 +69,7 @@ func (n *Node) answerPeer(ctx context.Context, c net.Conn, from crm.NodeID) erro
 	if t, ok := c.(*tls.Conn); ok && t.ConnectionState().NegotiatedProtocol == auth.ALPNProbe {
 		return n.prober.Answer(ctx, c, uint32(from))
 	}
-	return n.answerFleet(ctx, c, from)
+	return n.fleetSync.answer(ctx, c, from)
 }
 
 // locations reads where nodes and sites are. A node is in its own city, else in that of its site, else at its site.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"time"
 
@@ -16,14 +17,27 @@ const (
 	renewTimeout = time.Minute
 )
 
-// keepCertificate renews the node's certificate in time, until ctx ends.
-func (n *Node) keepCertificate(ctx context.Context) error {
+// A certRenewer renews the node's certificate before it expires.
+type certRenewer struct {
+	cert    *auth.Node
+	ca      *x509.Certificate
+	dir     string
+	masters func() []string // sync addresses, for a replica
+	env     Env
+}
+
+func (n *Node) certRenewer() *certRenewer {
+	return &certRenewer{cert: n.cert, ca: n.ca, dir: n.set.Dir, masters: n.masters, env: n.env}
+}
+
+// Run renews the node's certificate in time, until ctx ends.
+func (r *certRenewer) Run(ctx context.Context) error {
 	tick := time.NewTicker(renewEvery)
 	defer tick.Stop()
 	for {
-		if n.cert.Due(n.env.Now()) {
-			if err := n.renew(ctx); err != nil {
-				n.log().Warn("the node's certificate was not renewed; it will be tried again", "ends", n.cert.Ends(), "error", err)
+		if r.cert.Due(r.env.Now()) {
+			if err := r.renew(ctx); err != nil {
+				r.env.Logger.Warn("the node's certificate was not renewed; it will be tried again", "ends", r.cert.Ends(), "error", err)
 			}
 		}
 		select {
@@ -35,40 +49,40 @@ func (n *Node) keepCertificate(ctx context.Context) error {
 }
 
 // renew gets the node a new certificate for its key: a master signs its own, and a replica asks one.
-func (n *Node) renew(ctx context.Context) error {
+func (r *certRenewer) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
-	csr, err := auth.NewRequest(n.cert.Key)
+	csr, err := auth.NewRequest(r.cert.Key)
 	if err != nil {
 		return err
 	}
-	der, err := n.signed(ctx, csr)
+	der, err := r.signed(ctx, csr)
 	if err != nil {
 		return err
 	}
-	next, err := n.cert.Renewed(der, n.ca, n.env.Now())
+	next, err := r.cert.Renewed(der, r.ca, r.env.Now())
 	if err != nil {
 		return err
 	}
-	if err := auth.WriteNode(n.set.Dir, next); err != nil { // first: one that is shown is not due any more
+	if err := auth.WriteNode(r.dir, next); err != nil { // first: one that is shown is not due any more
 		return err
 	}
-	n.log().Info("the node's certificate was renewed", "ends", next.Ends())
-	return n.cert.Renew(der, n.ca, n.env.Now())
+	r.env.Logger.Info("the node's certificate was renewed", "ends", next.Ends())
+	return r.cert.Renew(der, r.ca, r.env.Now())
 }
 
-func (n *Node) signed(ctx context.Context, csr []byte) ([]byte, error) {
-	if n.master != nil {
-		ca, err := auth.LoadCA(n.set.Dir)
+func (r *certRenewer) signed(ctx context.Context, csr []byte) ([]byte, error) {
+	if r.cert.Identity.Role == auth.RoleMaster {
+		ca, err := auth.LoadCA(r.dir)
 		if err != nil {
 			return nil, err
 		}
-		return ca.Sign(csr, n.cert.Identity, n.env.Now(), auth.NodeCertTTL)
+		return ca.Sign(csr, r.cert.Identity, r.env.Now(), auth.NodeCertTTL)
 	}
-	config := auth.ClientTLS(n.cert, n.ca, n.env.Now, auth.ExpectMaster, auth.ALPNJoin)
+	config := auth.ClientTLS(r.cert, r.ca, r.env.Now, auth.ExpectMaster, auth.ALPNJoin)
 	errs := []error{errors.New("no master could sign the node's certificate")}
-	for _, addr := range n.masters() {
-		got, err := askAt(ctx, addr, config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, n.env)
+	for _, addr := range r.masters() {
+		got, err := askAt(ctx, addr, config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, r.env)
 		if err == nil {
 			return got.Cert, nil
 		}

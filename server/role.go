@@ -40,7 +40,7 @@ func (n *Node) openMaster(cert *auth.Node) error {
 		SyncAddress: advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
 		HTTPAddress: advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP),
 		Preset:      n.set.Preset, LogStore: n.set.RaftLog, Protocol: n.env.Protocol, Gossip: g, Witness: n.witness(),
-		Stock: catalog.Missing, Keys: n.giveKeys, Fleet: n.answerPeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
+		Stock: catalog.Missing, Keys: n.keySync.give, Fleet: n.answerPeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
 	if err == nil {
 		n.watchAutopilot()
@@ -92,7 +92,7 @@ func (n *Node) relay(cert *auth.Node, ca *x509.Certificate) *replica.Relay {
 		Address: advertised(n.set.Advertise.Sync, n.set.Listen.Sync),
 		TLS:     auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
 		Link:    auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
-		Keys:    n.giveKeys,
+		Keys:    n.keySync.give,
 		Fleet:   n.answerPeer,
 	}
 }
@@ -120,12 +120,12 @@ func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
 // acknowledges an erasure, for which it has to serve.
 func (n *Node) purge(ctx context.Context) error {
 	if n.replica != nil && n.keys.Ring().Empty() { // it has just started; files of jobs open by keys
-		if err := n.fetchKeys(ctx, n.above()); err != nil { // not every node has such files
+		if err := n.keySync.fetch(ctx, n.above()); err != nil { // not every node has such files
 			n.log().Debug("no keys of sealed fields were fetched", "error", err)
 		}
 	}
 	if n.keys != nil && n.bare().Ready() == nil {
-		if err := n.forgetKeys(ctx); err != nil {
+		if err := n.keySync.forget(ctx); err != nil {
 			return err
 		}
 	}
@@ -169,9 +169,9 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 	if err != nil {
 		return nil, dirError("open node", n.set.path("gossip.key"), "%v", err)
 	}
-	n.joinedWith = key
+	n.gossipKeys.joinedWith = key
 	c := &gossip.Config{
-		Key: gossipKeys(n.talk.Ring(), key, n.env.Now())[0], Label: n.id.Cluster, Preset: gossip.WAN, Logger: n.env.Logger, Bind: n.set.Listen.Gossip, Advertise: n.set.Advertise.Gossip, NoDrain: !n.env.Drain,
+		Key: gossipKeys(n.gossipKeys.keys.Ring(), key, n.env.Now())[0], Label: n.id.Cluster, Preset: gossip.WAN, Logger: n.env.Logger, Bind: n.set.Listen.Gossip, Advertise: n.set.Advertise.Gossip, NoDrain: !n.env.Drain,
 		Meta:  gossip.Meta{Node: uint32(n.id.Node), Role: string(n.id.Role), Site: n.id.Site, HTTP: advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP)},
 		Seeds: func(context.Context) []string { return n.gossipSeeds() },
 	}

@@ -52,8 +52,8 @@ func (r *rollouts) verify(s *rollout.State) api.RolloutReport {
 	return s.Verify(r.node.prober.Links(), r.node.hints)
 }
 
-// run returns when ctx ends.
-func (r *rollouts) run(ctx context.Context) error {
+// Run returns when ctx ends.
+func (r *rollouts) Run(ctx context.Context) error {
 	changes := r.node.bare().Subscribe(ctx)
 	for ctx.Err() == nil {
 		pause, err := r.look(ctx)
@@ -145,7 +145,7 @@ func (r *rollouts) tellLeader(ctx context.Context) error {
 	if addr == "" {
 		return nil
 	}
-	return n.tell(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet))
+	return n.fleetSync.tell(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet))
 }
 
 func (r *rollouts) health(ctx context.Context) (rollout.Health, error) {

@@ -41,8 +41,8 @@ type scrubber struct {
 	ended prometheus.Gauge // when the last round ended
 }
 
-// run scrubs until ctx ends. A step that fails is tried again in its turn.
-func (s *scrubber) run(ctx context.Context) error {
+// Run scrubs until ctx ends. A step that fails is tried again in its turn.
+func (s *scrubber) Run(ctx context.Context) error {
 	at, err := os.ReadFile(s.place)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("the scrub begins anew", "file", s.name, "error", err)
@@ -138,7 +138,7 @@ func (n *Node) scrubbers() (loops []func(context.Context) error) {
 	add := func(name string, step func(context.Context, []byte, int) ([]byte, int, error), stats func() store.Stats) {
 		s := &scrubber{name: name, step: step, stats: stats, every: n.set.Scrub.Every, rate: int64(n.set.Scrub.MBPerSecond) << 20,
 			place: n.set.data(name + ".scrub"), log: n.log(), ended: ended.WithLabelValues(name)}
-		loops = append(loops, s.run)
+		loops = append(loops, s.Run)
 	}
 	if n.master != nil {
 		add("master", n.master.Scrub, n.master.FileStats)

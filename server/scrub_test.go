@@ -45,7 +45,7 @@ func newScrubbed(t *testing.T, size int64) *scrubbed {
 func (f *scrubbed) runFor(t *testing.T, d time.Duration) {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	if err := f.run(ctx); err != nil {
+	if err := f.Run(ctx); err != nil {
 		t.Error(err)
 	}
 }

@@ -136,7 +136,7 @@ func (n *Node) Status(context.Context) (Status, error) {
 	}
 	s.Ready = s.NotReady == ""
 	s.Sealing = n.keys.Ring().Current(n.env.Now()) != nil
-	s.GossipKey = n.gossipKeySince()
+	s.GossipKey = n.gossipKeys.since()
 	if !s.AsOf.IsZero() {
 		s.LagSeconds = max(0, n.env.Now().Sub(s.AsOf).Seconds())
 	}

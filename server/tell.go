@@ -34,8 +34,12 @@ const (
 	maxPulse = 4 << 10
 )
 
-// keepTold tells the node above, or the other masters, how this node is, until ctx ends.
-func (n *Node) keepTold(ctx context.Context) error {
+// A fleetSync exchanges status reports with other nodes.
+type fleetSync struct{ node *Node }
+
+// Run tells the node above, or the other masters, how this node is, until ctx ends.
+func (f *fleetSync) Run(ctx context.Context) error {
+	n := f.node
 	config := auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -59,7 +63,7 @@ func (n *Node) keepTold(ctx context.Context) error {
 				if addr == "" {
 					continue
 				}
-				if err := n.tell(ctx, addr, config); err != nil {
+				if err := f.tell(ctx, addr, config); err != nil {
 					n.log().Debug("another node was not told how this one is", "address", addr, "error", err)
 				}
 			}
@@ -73,33 +77,34 @@ func (n *Node) keepTold(ctx context.Context) error {
 }
 
 // tell has the conversation with the node at addr.
-func (n *Node) tell(ctx context.Context, addr string, config *tls.Config) error {
+func (f *fleetSync) tell(ctx context.Context, addr string, config *tls.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, tellTime)
 	defer cancel()
-	return converse(ctx, addr, config, n.env, func(c *tls.Conn) error {
+	return converse(ctx, addr, config, f.node.env, func(c *tls.Conn) error {
 		id, err := auth.PeerIdentity(c.ConnectionState())
 		if err != nil {
 			return err
 		}
-		if err := n.say(ctx, c, true); err != nil {
+		if err := f.say(ctx, c, true); err != nil {
 			return err
 		}
-		return n.hear(ctx, c, crm.NodeID(id.Node), false)
+		return f.hear(ctx, c, crm.NodeID(id.Node), false)
 	})
 }
 
-// answerFleet has the conversation with a node that calls.
-func (n *Node) answerFleet(ctx context.Context, c net.Conn, from crm.NodeID) error {
+// answer has the conversation with a node that calls.
+func (f *fleetSync) answer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	if err := c.SetDeadline(time.Now().Add(tellTime)); err != nil {
 		return err
 	}
-	if err := n.hear(ctx, c, from, true); err != nil {
+	if err := f.hear(ctx, c, from, true); err != nil {
 		return err
 	}
-	return n.say(ctx, c, false)
+	return f.say(ctx, c, false)
 }
 
-func (n *Node) say(ctx context.Context, c io.Writer, below bool) error {
+func (f *fleetSync) say(ctx context.Context, c io.Writer, below bool) error {
+	n := f.node
 	own, err := n.vitals(ctx)
 	if err != nil {
 		return err
@@ -110,8 +115,9 @@ func (n *Node) say(ctx context.Context, c io.Writer, below bool) error {
 	return errors.Join(err, z.Close())
 }
 
-func (n *Node) hear(ctx context.Context, c io.Reader, from crm.NodeID, below bool) error {
-	known, err := n.recorded(ctx)
+func (f *fleetSync) hear(ctx context.Context, c io.Reader, from crm.NodeID, below bool) error {
+	n := f.node
+	known, err := f.recorded(ctx)
 	if err != nil {
 		return err
 	}
@@ -125,12 +131,12 @@ func (n *Node) hear(ctx context.Context, c io.Reader, from crm.NodeID, below boo
 }
 
 // recorded returns the nodes that there are, as far as this one can tell.
-func (n *Node) recorded(ctx context.Context) (map[crm.NodeID]bool, error) {
+func (f *fleetSync) recorded(ctx context.Context) (map[crm.NodeID]bool, error) {
 	known := map[crm.NodeID]bool{}
-	if n.bare().Ready() != nil {
+	if f.node.bare().Ready() != nil {
 		return known, nil
 	}
-	_, err := n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err := f.node.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {
 				return err
