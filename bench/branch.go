@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -164,4 +164,4 @@ func (f *fed) count(ctx context.Context) (n int, err error) {
 }
 
 // settings are those of the branch's node for a process of its own.
-func (f *fed) settings() server.Settings { return f.member.settings }
+func (f *fed) settings() config.Settings { return f.member.settings }

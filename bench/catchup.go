@@ -16,7 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/replica"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -43,7 +43,7 @@ type away struct {
 }
 
 // env is this machine, with the clock of the story.
-func (a *away) env() server.Env {
+func (a *away) env() config.Env {
 	env := a.cluster.env(nil)
 	env.Now = func() time.Time { return time.Now().Add(-time.Duration(a.early.Load())) }
 	return env
@@ -120,7 +120,7 @@ func (a *away) queue(ctx context.Context) error {
 	return a.member.stop()
 }
 
-func (a *away) start(ctx context.Context, env server.Env) error {
+func (a *away) start(ctx context.Context, env config.Env) error {
 	if err := a.member.start(env); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -36,14 +37,14 @@ type cluster struct {
 type member struct {
 	*server.Node
 	role     auth.Role
-	settings server.Settings
+	settings config.Settings
 	cancel   context.CancelFunc
 	done     chan error
 }
 
 // env is the world of a node on a host: the simulated WAN's, or this machine.
-func (c *cluster) env(h *simnet.Host) server.Env {
-	env := server.Env{NoHTTP: true, Logger: slog.New(slog.DiscardHandler)}
+func (c *cluster) env(h *simnet.Host) config.Env {
+	env := config.Env{NoHTTP: true, Logger: slog.New(slog.DiscardHandler)}
 	if h == nil {
 		return env
 	}
@@ -59,10 +60,10 @@ func (c *cluster) env(h *simnet.Host) server.Env {
 }
 
 // settings chooses addresses for a node.
-func (c *cluster) settings(name string) (s server.Settings, err error) {
-	s = server.DefaultSettings()
+func (c *cluster) settings(name string) (s config.Settings, err error) {
+	s = config.Default()
 	s.Dir = filepath.Join(c.dir, name)
-	s.Listen = server.Addresses{Sync: name + ":7400", Raft: name + ":7401", HTTP: "127.0.0.1:0"}
+	s.Listen = config.Addresses{Sync: name + ":7400", Raft: name + ":7401", HTTP: "127.0.0.1:0"}
 	if c.wan != nil {
 		return s, nil
 	}
@@ -80,7 +81,7 @@ func (c *cluster) settings(name string) (s server.Settings, err error) {
 }
 
 // join makes a node and starts it. The first one begins the cluster.
-func (c *cluster) join(ctx context.Context, name string, role auth.Role, site string, env server.Env) (*member, error) {
+func (c *cluster) join(ctx context.Context, name string, role auth.Role, site string, env config.Env) (*member, error) {
 	s, err := c.settings(name)
 	if err != nil {
 		return nil, err
@@ -98,7 +99,7 @@ func (c *cluster) join(ctx context.Context, name string, role auth.Role, site st
 	return m, m.start(env)
 }
 
-func (c *cluster) admit(ctx context.Context, s server.Settings, role auth.Role, site string, env server.Env) error {
+func (c *cluster) admit(ctx context.Context, s config.Settings, role auth.Role, site string, env config.Env) error {
 	leader, err := c.leader(ctx)
 	if err != nil {
 		return err
@@ -116,7 +117,7 @@ func (c *cluster) admit(ctx context.Context, s server.Settings, role auth.Role, 
 }
 
 // start runs the node; stop ends it.
-func (m *member) start(env server.Env) (err error) {
+func (m *member) start(env config.Env) (err error) {
 	if m.Node, err = server.Open(m.settings, env); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 const (
@@ -45,11 +46,11 @@ func servesChild(args []string) bool {
 }
 
 func serveChild(settings string) error {
-	s := server.DefaultSettings()
+	s := config.Default()
 	if err := json.Unmarshal([]byte(settings), &s); err != nil {
 		return err
 	}
-	n, err := server.Open(s, server.Env{Logger: slog.New(slog.DiscardHandler)})
+	n, err := server.Open(s, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ type child struct {
 }
 
 // startChild starts the process and waits for its first answer.
-func startChild(ctx context.Context, s server.Settings, probe string) (_ *child, took time.Duration, err error) {
+func startChild(ctx context.Context, s config.Settings, probe string) (_ *child, took time.Duration, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, 0, err

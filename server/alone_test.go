@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 // Whoever begins a cluster anew is told which masters live: those that its data
@@ -19,19 +22,19 @@ func testAloneNamesWhoAnswers(t *testing.T) {
 	s, backup := newStopped(t)
 	copied, wiped := s, s
 	copied.Dir, wiped.Dir = clone(t, s.Dir), clone(t, s.Dir)
-	must(t, remove(wiped.path("master.db")))
+	must(t, datadir.Remove(wiped.Path("master.db")))
 	m := run(t, s)
 	for name, of := range map[string]struct {
-		s    Settings
+		s    config.Settings
 		from string
 	}{"by its data": {copied, ""}, "by the backup": {wiped, backup}} {
-		err := Alone(t.Context(), of.s, of.from, quiet)
-		if crm.CodeOf(err) != CodeMastersLive || !strings.Contains(err.Error(), "node 1 of site hq at "+s.Listen.Sync) {
+		err := recovery.Alone(t.Context(), of.s, of.from, quiet)
+		if crm.CodeOf(err) != recovery.CodeMastersLive || !strings.Contains(err.Error(), "node 1 of site hq at "+s.Listen.Sync) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	m.stop()
-	if err := Alone(t.Context(), copied, backup, quiet); err != nil {
+	if err := recovery.Alone(t.Context(), copied, backup, quiet); err != nil {
 		t.Errorf("nobody answers: %v", err)
 	}
 }
@@ -49,7 +52,7 @@ func TestAlone_WaitsForNobodyLong(t *testing.T) {
 			return nil, ctx.Err()
 		}
 		start := time.Now()
-		if err := Alone(t.Context(), s, backup, env); err != nil || time.Since(start) != answerIn {
+		if err := recovery.Alone(t.Context(), s, backup, env); err != nil || time.Since(start) != recovery.AnswerTimeout {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
 	})

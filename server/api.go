@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
@@ -35,7 +36,7 @@ func (n *Node) appConfig() app.Config {
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
 		App: n.app, Self: n.id.Node, Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Role: string(n.id.Role), Authenticate: n.authenticate, Members: n.members, Check: n.check, Wan: n.env.Wan, Jobs: n.jobs, Audit: n.audit, VerifyAudit: n.verifyAudit, Watch: n.watch, Tokens: n.tokens, Uses: n.uses, Gate: n.gate, Portal: n.portal, Keys: n.keys,
-		Prober: n.prober, Web: web.Files(), Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
+		Prober: n.prober, Web: web.Files(), Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: config.Prefixes(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics, Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand,
 	}
 	c.Peering = peering{n}
 	n.addMail(&c)
@@ -52,7 +53,7 @@ func (n *Node) apiConfig() httpapi.Config {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	return jobs.Config{Dir: n.set.data("jobs"), Node: n.app.Trusted(app.Job), Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
+	return jobs.Config{Dir: n.set.DataPath("jobs"), Node: n.app.Trusted(app.Job), Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
 		Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 }
 

@@ -16,6 +16,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/backup"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -49,18 +52,18 @@ func testBackupBringsBackALostMaster(t *testing.T) {
 
 	forged := made.Manifest
 	forged.Rev++
-	if _, err := Unpack(ctx, target, forged, []byte(key.String()), t.TempDir(), quiet); crm.CodeOf(err) != crm.CodeCorrupt {
+	if _, err := recovery.Unpack(ctx, target, forged, []byte(key.String()), t.TempDir(), quiet); crm.CodeOf(err) != crm.CodeCorrupt {
 		t.Errorf("a manifest that claims more than the snapshot holds: %v", err)
 	}
-	later := Env{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
-	old, err := Unpack(ctx, target, made.Manifest, []byte(key.String()), t.TempDir(), later)
+	later := config.Env{Now: func() time.Time { return time.Now().AddDate(2, 0, 0) }}
+	old, err := recovery.Unpack(ctx, target, made.Manifest, []byte(key.String()), t.TempDir(), later)
 	must(t, err)
-	if _, _, err := credentials(Settings{Dir: old.Dir}, hq.id, later); err != nil {
+	if _, _, err := datadir.LoadCredentials(config.Settings{Dir: old.Dir}, hq.id, later); err != nil {
 		t.Errorf("a backup that has outlived its certificate: %v", err)
 	}
-	u, err := Unpack(ctx, target, made.Manifest, []byte(key.String()), t.TempDir(), quiet)
+	u, err := recovery.Unpack(ctx, target, made.Manifest, []byte(key.String()), t.TempDir(), quiet)
 	must(t, err)
-	if exists(filepath.Join(u.Dir, "seal.key")) || exists(filepath.Join(u.Dir, "keyring")) {
+	if datadir.PathExists(filepath.Join(u.Dir, "seal.key")) || datadir.PathExists(filepath.Join(u.Dir, "keyring")) {
 		t.Error("the backup holds keys of sealed fields")
 	}
 
@@ -78,7 +81,7 @@ func testBackupBringsBackALostMaster(t *testing.T) {
 	}
 	eventually(t, hasZenith)
 	_, err = hq.master.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
-		_, err := compareWith(u.Snapshot, r)
+		_, err := recovery.CompareSnapshot(u.Snapshot, r)
 		return err
 	})
 	if crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), "territory") {
@@ -94,16 +97,16 @@ func testBackupBringsBackALostMaster(t *testing.T) {
 	}
 	must(t, u.GiveIdentity(s.Dir))
 	for _, name := range []string{"node.json", "ca.key"} {
-		if info, err := os.Stat(s.path(name)); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != user {
+		if info, err := os.Stat(s.Path(name)); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != user {
 			t.Errorf("%s is not of the directory's owner: %v", name, err)
 		}
 	}
-	stray, err := os.MkdirTemp(s.Dir, unpackedDir)
+	stray, err := os.MkdirTemp(s.Dir, recovery.UnpackPattern)
 	must(t, err)
-	_, err = Restore(ctx, s, u.Snapshot, quiet)
+	_, err = recovery.Restore(ctx, s, u.Snapshot, quiet)
 	must(t, err)
 	hq = run(t, s)
-	if exists(stray) {
+	if datadir.PathExists(stray) {
 		t.Error("what a killed restore had unpacked is still there")
 	}
 	eventually(t, hasZenith)

@@ -19,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // newStubbornProvider starts an OpenID provider that vouches for nobody.
@@ -49,7 +50,7 @@ func TestCanaries(t *testing.T) {
 	must(t, os.WriteFile(secret, []byte(oauthSecret+"\n"), 0o600))
 	set := branch.set
 	set.EgressAllow = []string{"127.0.0.1"}
-	set.SignIn.OpenID = []OpenID{{Name: "there", Issuer: newStubbornProvider(t), ClientID: "tradepost", SecretFile: secret}}
+	set.SignIn.OpenID = []config.OpenID{{Name: "there", Issuer: newStubbornProvider(t), ClientID: "tradepost", SecretFile: secret}}
 	branch = run(t, set)
 
 	var told bytes.Buffer // what nobody should find a secret in
@@ -101,7 +102,7 @@ func TestCanaries(t *testing.T) {
 	must(t, err)
 	join, err := auth.ParseJoinString(joining.Token)
 	must(t, err)
-	bearer, err := auth.NewBearer(master.env.real().Rand)
+	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(bearer), time.Now().UTC()
 	_, err = master.api.Create(ctx, "connector", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)

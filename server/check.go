@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"math"
 	"net"
@@ -19,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -26,12 +26,12 @@ import (
 // one. They are only read: a replica's are copied to a directory in temp first
 // ("" for the system's, or the vault), as opening a replica repairs what it can.
 func CheckDir(ctx context.Context, dir, temp string) ([]api.Finding, error) {
-	id, err := ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return nil, err
 	}
-	if exists(filepath.Join(dir, madeDir)) {
-		return nil, dirError("check", dir, "a restore or promotion was interrupted here; do the same again, or run the node, to finish it")
+	if datadir.PathExists(filepath.Join(dir, datadir.MadeDir)) {
+		return nil, datadir.Errorf("check", dir, "a restore or promotion was interrupted here; do the same again, or run the node, to finish it")
 	}
 	if err := fscrypt.MustBeOpen(dir); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func CheckDir(ctx context.Context, dir, temp string) ([]api.Finding, error) {
 		temp = data // a copy is as private
 	}
 	found, err := checkStore(ctx, id, data, temp)
-	if err != nil || missing(filepath.Join(data, "audit")) {
+	if err != nil || datadir.Missing(filepath.Join(data, "audit")) {
 		return found, err
 	}
 	ca, err := auth.LoadCACert(dir)
@@ -56,29 +56,24 @@ func CheckDir(ctx context.Context, dir, temp string) ([]api.Finding, error) {
 	return found, err
 }
 
-func checkStore(ctx context.Context, id Identity, dir, temp string) ([]api.Finding, error) {
+func checkStore(ctx context.Context, id datadir.Identity, dir, temp string) ([]api.Finding, error) {
 	if id.Role == auth.RoleMaster {
 		return checkMasterFile(ctx, filepath.Join(dir, "master.db"))
 	}
 	base, journal := filepath.Join(dir, "base.db"), filepath.Join(dir, "journal.db")
 	switch {
-	case missing(base) && missing(journal):
+	case datadir.Missing(base) && datadir.Missing(journal):
 		return nil, nil // it has never run
-	case missing(journal):
+	case datadir.Missing(journal):
 		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "check", Item: journal, Message: "the file is missing: edits that were not decided were in it; restore it from a backup"}
-	case missing(base):
+	case datadir.Missing(base):
 		return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "check", Item: base, Message: "the file is missing; run the node, and it is fetched from the masters again. The journal cannot be checked without it"}
 	}
 	return checkReplicaFiles(ctx, id, base, journal, temp)
 }
 
-func missing(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 func checkMasterFile(ctx context.Context, path string) (out []api.Finding, err error) {
-	if missing(path) {
+	if datadir.Missing(path) {
 		return nil, nil // it has never run
 	}
 	db, err := store.Open(path, store.Options{ReadOnly: true})
@@ -120,7 +115,7 @@ func replicaFindings(found []replica.Finding) []api.Finding {
 // checkReplicaFiles holds both files open while it copies them, so that no node
 // starts to write meanwhile and a file that is not usable at all is refused as it
 // is, not as its repaired copy.
-func checkReplicaFiles(ctx context.Context, id Identity, base, journal, temp string) (out []api.Finding, err error) {
+func checkReplicaFiles(ctx context.Context, id datadir.Identity, base, journal, temp string) (out []api.Finding, err error) {
 	work, err := os.MkdirTemp(temp, "tradepost-check-")
 	if err != nil {
 		return nil, err
@@ -144,7 +139,7 @@ func checkReplicaFiles(ctx context.Context, id Identity, base, journal, temp str
 	return checkReplicaCopy(ctx, id, work)
 }
 
-func checkReplicaCopy(ctx context.Context, id Identity, dir string) ([]api.Finding, error) {
+func checkReplicaCopy(ctx context.Context, id datadir.Identity, dir string) ([]api.Finding, error) {
 	r, err := replica.Open(replica.Config{
 		Dir: dir, ID: replica.ID{Cluster: id.Cluster, Site: id.Site, Node: id.Node}, Masters: func() []string { return nil },
 		Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("a check opens no session") },

@@ -12,6 +12,9 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 // TestRestore_ErasesAgain: who was erased after the backup is gone before the restored master
@@ -36,14 +39,14 @@ func testRestoreErasesAgain(t *testing.T) {
 	_, err = m.api.ErasePerson(ctx, api.Forgetting{Of: []string{"contact:" + made[0]}, Reason: "asked"})
 	must(t, err)
 	eventually(t, func() error {
-		if noted, err := readErased(s); err != nil || len(noted) != 1 {
+		if noted, err := datadir.ReadErased(s); err != nil || len(noted) != 1 {
 			return errors.Join(err, errors.New("the erasure is not noted"))
 		}
 		return nil
 	})
 	m.stop()
 	for again := range 2 {
-		done, err := Restore(ctx, s, backup, Env{Logger: quiet.Logger, Now: time.Now})
+		done, err := recovery.Restore(ctx, s, backup, config.Env{Logger: quiet.Logger, Now: time.Now})
 		if err != nil || done.Again != 1-again {
 			t.Fatalf("restore: %+v, %v", done, err)
 		}
@@ -59,7 +62,7 @@ func testRestoreErasesAgain(t *testing.T) {
 		must(t, err)
 		m.stop()
 	}
-	if noted, err := readErased(s); err != nil || strings.Join(noted, " ") != "contact:"+made[0] {
+	if noted, err := datadir.ReadErased(s); err != nil || strings.Join(noted, " ") != "contact:"+made[0] {
 		t.Errorf("the list is %v, %v", noted, err)
 	}
 }
@@ -67,7 +70,7 @@ func testRestoreErasesAgain(t *testing.T) {
 // TestNoteErased: the keys of sealed fields and the files of jobs are tended side by side, and both note
 // who was erased.
 func TestNoteErased(t *testing.T) {
-	n := &Node{set: Settings{Dir: t.TempDir()}}
+	n := &Node{set: config.Settings{Dir: t.TempDir()}}
 	keys := keySync{node: n}
 	var noting sync.WaitGroup
 	for i := range 20 {
@@ -78,7 +81,7 @@ func TestNoteErased(t *testing.T) {
 		})
 	}
 	noting.Wait()
-	if noted, err := readErased(n.set); err != nil || len(noted) != 20 {
+	if noted, err := datadir.ReadErased(n.set); err != nil || len(noted) != 20 {
 		t.Errorf("%d of 20 persons are noted, %v", len(noted), err)
 	}
 }

@@ -13,11 +13,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // newStopped returns a cluster's first master, stopped, and a backup of it.
-func newStopped(t *testing.T) (s Settings, backup string) {
+func newStopped(t *testing.T) (s config.Settings, backup string) {
 	t.Helper()
 	s = settings(t, filepath.Join(t.TempDir(), "hq"))
 	s.RaftLog = "bbolt" // its files are smaller
@@ -54,17 +57,19 @@ func lineageIn(t *testing.T, path string) (l crm.Lineage) {
 func TestExchange_EndsAfterAnyStep(t *testing.T) {
 	t.Parallel()
 	s, backup := newStopped(t)
-	old := lineageIn(t, s.path("master.db"))
+	old := lineageIn(t, s.Path("master.db"))
 	info, err := master.VerifyBackup(t.Context(), backup)
 	must(t, err)
-	must(t, os.WriteFile(s.path("incoming.db"), []byte("half a copy"), 0o600))
-	x, err := makeFiles(t.Context(), s, mustIdentity(t, s.Dir), master.Restoration{From: backup, Size: info.Size, Taken: info.Taken}, quiet.real())
+	must(t, os.WriteFile(s.Path("incoming.db"), []byte("half a copy"), 0o600))
+	x, err := recovery.MakeFiles(t.Context(), s, mustIdentity(t, s.Dir), master.Restoration{From: backup, Size: info.Size, Taken: info.Taken}, quiet.WithDefaults())
 	must(t, err)
-	for name, again := range map[string]func(Settings) (Restored, error){
-		"promote": func(s Settings) (Restored, error) { return Promote(t.Context(), s, quiet) },
-		"restore": func(s Settings) (Restored, error) { return Restore(t.Context(), s, backup, quiet) },
-		"serve": func(s Settings) (Restored, error) {
-			_, release, err := enter(s, quiet.real())
+	for name, again := range map[string]func(config.Settings) (datadir.Restored, error){
+		"promote": func(s config.Settings) (datadir.Restored, error) { return recovery.Promote(t.Context(), s, quiet) },
+		"restore": func(s config.Settings) (datadir.Restored, error) {
+			return recovery.Restore(t.Context(), s, backup, quiet)
+		},
+		"serve": func(s config.Settings) (datadir.Restored, error) {
+			_, release, err := datadir.Enter(s, quiet.WithDefaults())
 			if err == nil {
 				release()
 			}
@@ -79,8 +84,8 @@ func TestExchange_EndsAfterAnyStep(t *testing.T) {
 				s := s
 				s.Dir = clone(t, s.Dir)
 				x := *x
-				must(t, x.decide(s, quiet.real()))
-				steps := x.steps(s)
+				must(t, x.Decide(s, quiet.WithDefaults()))
+				steps := x.Steps(s)
 				all = len(steps) - 1 // the last one only tidies up
 				for _, step := range steps[:done] {
 					must(t, step())
@@ -90,17 +95,17 @@ func TestExchange_EndsAfterAnyStep(t *testing.T) {
 				if told.Timeline != x.Timeline || told.Parent != old.Timeline || told.Rev != x.Rev {
 					t.Errorf("it says %+v, and %+v was decided", told, x.Restored)
 				}
-				if now := lineageIn(t, s.path("master.db")); now.Timeline != x.Timeline {
+				if now := lineageIn(t, s.Path("master.db")); now.Timeline != x.Timeline {
 					t.Errorf("the master is of %+v, not of timeline %d", now, x.Timeline)
 				}
-				aside := s.path(x.Aside)
+				aside := s.Path(x.Aside)
 				if was := lineageIn(t, filepath.Join(aside, "master.db")); was.Timeline != old.Timeline {
 					t.Errorf("the old file is of %+v", was)
 				}
-				want := []string{s.path("raft"), filepath.Join(aside, "raft"), filepath.Join(aside, "incoming.db")}
-				for _, path := range append(want, s.path(makingDir), s.path(madeDir), s.path("incoming.db")) {
-					if exists(path) != slices.Contains(want, path) {
-						t.Errorf("%s: %v", path, exists(path))
+				want := []string{s.Path("raft"), filepath.Join(aside, "raft"), filepath.Join(aside, "incoming.db")}
+				for _, path := range append(want, s.Path(datadir.MakingDir), s.Path(datadir.MadeDir), s.Path("incoming.db")) {
+					if datadir.PathExists(path) != slices.Contains(want, path) {
+						t.Errorf("%s: %v", path, datadir.PathExists(path))
 					}
 				}
 			})
@@ -116,10 +121,10 @@ func TestExchange_InterruptedBeforeItIsDecided(t *testing.T) {
 
 func testExchangeInterruptedBeforeItIsDecided(t *testing.T) {
 	s, backup := newStopped(t)
-	old := lineageIn(t, s.path("master.db"))
+	old := lineageIn(t, s.Path("master.db"))
 	info, err := master.VerifyBackup(t.Context(), backup)
 	must(t, err)
-	_, err = makeFiles(t.Context(), s, mustIdentity(t, s.Dir), master.Restoration{From: backup, Size: info.Size, Taken: info.Taken}, quiet.real())
+	_, err = recovery.MakeFiles(t.Context(), s, mustIdentity(t, s.Dir), master.Restoration{From: backup, Size: info.Size, Taken: info.Taken}, quiet.WithDefaults())
 	must(t, err)
 	m := run(t, s)
 	eventually(t, func() error {
@@ -127,7 +132,7 @@ func testExchangeInterruptedBeforeItIsDecided(t *testing.T) {
 		return err
 	})
 	m.stop()
-	if now := lineageIn(t, s.path("master.db")); now.Timeline != old.Timeline || exists(s.path(makingDir)) {
+	if now := lineageIn(t, s.Path("master.db")); now.Timeline != old.Timeline || datadir.PathExists(s.Path(datadir.MakingDir)) {
 		t.Errorf("%+v became %+v", old, now)
 	}
 }
@@ -138,16 +143,16 @@ func TestExchange_ExcludesServe(t *testing.T) { inVirtualTime(t, testExchangeExc
 
 func testExchangeExcludesServe(t *testing.T) {
 	s, backup := newStopped(t)
-	release, err := claim("test", s.Dir)
+	release, err := datadir.Lock("test", s.Dir)
 	must(t, err)
 	if _, err := Open(s, quiet); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("opened: %v", err)
 	}
-	if _, err := Restore(t.Context(), s, backup, quiet); crm.CodeOf(err) != crm.CodeLocked {
+	if _, err := recovery.Restore(t.Context(), s, backup, quiet); crm.CodeOf(err) != crm.CodeLocked {
 		t.Errorf("restored: %v", err)
 	}
 	release()
-	if _, err := Restore(t.Context(), s, backup, quiet); err != nil {
+	if _, err := recovery.Restore(t.Context(), s, backup, quiet); err != nil {
 		t.Errorf("restored afterwards: %v", err)
 	}
 }
@@ -173,8 +178,8 @@ func TestExchange_LeavesFilesToTheirOwner(t *testing.T) {
 	own(func(path string, _ uint32) error { return os.Lchown(path, owner, owner) })
 	id := mustIdentity(t, s.Dir)
 	id.Bootstrap = true // as it is saved before the master has run
-	must(t, writeIdentity(s.Dir, id))
-	_, err := Restore(t.Context(), s, backup, quiet)
+	must(t, datadir.WriteIdentity(s.Dir, id))
+	_, err := recovery.Restore(t.Context(), s, backup, quiet)
 	must(t, err)
 	own(func(path string, uid uint32) error {
 		if uid != owner {

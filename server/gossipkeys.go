@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -163,9 +165,15 @@ func (g *gossipKeyring) removedSince(ctx context.Context, since time.Time) (remo
 	return removed, err
 }
 
-func openGossipKeys(s Settings, master bool, now func() time.Time) (*keyring.Keeper, error) {
+func openGossipKeys(s config.Settings, master bool, now func() time.Time) (*keyring.Keeper, error) {
 	if master {
 		return openMasterKeys(s.Dir, "gossip.ring", now)
 	}
 	return keyring.Open(keyring.Config{Now: now})
+}
+
+func newGossipKey() []byte {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return key
 }

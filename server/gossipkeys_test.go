@@ -58,9 +58,9 @@ func TestGossipKeys(t *testing.T) {
 
 // TestGossipConfig: a node that starts again is understood at once, not only when it has asked others.
 func TestGossipConfig(t *testing.T) {
-	n := &Node{set: settings(t, t.TempDir()), env: quiet.real()}
+	n := &Node{set: settings(t, t.TempDir()), env: quiet.WithDefaults()}
 	n.set.Listen.Gossip = "127.0.0.1:0"
-	must(t, os.WriteFile(n.set.path("gossip.key"), bytes.Repeat([]byte{1}, 32), 0o600))
+	must(t, os.WriteFile(n.set.Path("gossip.key"), bytes.Repeat([]byte{1}, 32), 0o600))
 	var err error
 	n.gossipKeys.keys, err = keyring.Open(keyring.Config{Now: n.env.Now})
 	must(t, errors.Join(err, n.gossipKeys.keys.Grow()))

@@ -9,11 +9,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // InitOptions describe a new cluster and its first master.
 type InitOptions struct {
-	Settings Settings
+	Settings config.Settings
 	Site     string // head office's site name, as in certificates and commands
 	Cluster  string // cluster id; empty: a random one
 }
@@ -21,30 +23,30 @@ type InitOptions struct {
 // Init makes the directory of a new cluster's first master: a CA, the node's
 // certificate, a gossip key and the first API token. The cluster itself starts
 // when the directory is first run.
-func Init(_ context.Context, o InitOptions, env Env) (Identity, error) {
-	env = env.real()
+func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, error) {
+	env = env.WithDefaults()
 	const op = "init"
 	if err := o.Settings.Validate(); err != nil {
-		return Identity{}, err
+		return datadir.Identity{}, err
 	}
 	if err := auth.ValidSite(o.Site); err != nil {
-		return Identity{}, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "site", Message: err.Error()}
+		return datadir.Identity{}, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "site", Message: err.Error()}
 	}
 	if o.Cluster == "" {
 		o.Cluster = newClusterID(env)
 	}
 	dir := o.Settings.Dir
-	if err := prepareDir(op, dir); err != nil {
-		return Identity{}, err
+	if err := datadir.Prepare(op, dir); err != nil {
+		return datadir.Identity{}, err
 	}
-	id := Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country}
+	id := datadir.Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country}
 	if err := writeFirst(dir, id, env); err != nil {
-		return Identity{}, fmt.Errorf("%s: %w", op, err)
+		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
 	}
-	return id, writeIdentity(dir, id)
+	return id, datadir.WriteIdentity(dir, id)
 }
 
-func newClusterID(env Env) string {
+func newClusterID(env config.Env) string {
 	var b [6]byte
 	if _, err := io.ReadFull(env.Rand, b[:]); err != nil {
 		panic("node: no randomness for a cluster id: " + err.Error())
@@ -53,7 +55,7 @@ func newClusterID(env Env) string {
 }
 
 // writeFirst writes what a joining node would be given.
-func writeFirst(dir string, id Identity, env Env) error {
+func writeFirst(dir string, id datadir.Identity, env config.Env) error {
 	ca, err := auth.NewCA(id.Cluster, env.Now(), env.Rand)
 	if err != nil {
 		return err
@@ -83,6 +85,6 @@ func writeFirst(dir string, id Identity, env Env) error {
 	if err := atomicfile.Write(dir+"/gossip.key", newGossipKey(), 0o600); err != nil {
 		return err
 	}
-	_, err = newAdminToken(dir, env)
+	_, err = datadir.NewAdminToken(dir, env)
 	return err
 }

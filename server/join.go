@@ -12,6 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -19,45 +21,45 @@ import (
 // named there, in order, trusting only the pinned cluster CA, and writes the
 // identity they give. The role [auth.RoleRelay] makes a master that does not vote.
 // A directory that holds a node is refused before the token is spent.
-func Join(ctx context.Context, s Settings, role auth.Role, joinString string, env Env) (Identity, error) {
-	env = env.real()
+func Join(ctx context.Context, s config.Settings, role auth.Role, joinString string, env config.Env) (datadir.Identity, error) {
+	env = env.WithDefaults()
 	js, err := auth.ParseJoinString(joinString)
 	if err != nil {
-		return Identity{}, fmt.Errorf("join: %w", err)
+		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
-	if err := prepareDir("join", s.Dir); err != nil {
-		return Identity{}, err
+	if err := datadir.Prepare("join", s.Dir); err != nil {
+		return datadir.Identity{}, err
 	}
 	key, err := auth.NewKey()
 	if err != nil {
-		return Identity{}, err
+		return datadir.Identity{}, err
 	}
 	csr, err := auth.NewRequest(key)
 	if err != nil {
-		return Identity{}, err
+		return datadir.Identity{}, err
 	}
 	ask := &syncproto.Join{TokenID: js.Token.ID, Secret: js.Token.Secret, CSR: csr, Role: string(role), City: s.City,
-		HTTP: advertised(s.Advertise.HTTP, s.Listen.HTTP)}
+		HTTP: config.Advertised(s.Advertise.HTTP, s.Listen.HTTP)}
 	if role.Joined() == auth.RoleMaster || s.Relay {
-		ask.Sync = advertised(s.Advertise.Sync, s.Listen.Sync)
+		ask.Sync = config.Advertised(s.Advertise.Sync, s.Listen.Sync)
 	}
 	if role.Joined() == auth.RoleMaster {
-		ask.Raft = advertised(s.Advertise.Raft, s.Listen.Raft)
+		ask.Raft = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
 	}
 	got, err := askAny(ctx, js, ask, env)
 	if err != nil {
-		return Identity{}, err
+		return datadir.Identity{}, err
 	}
 	n, err := auth.NewNode(got.Cert, key)
 	if err != nil {
-		return Identity{}, fmt.Errorf("join: the master's certificate: %w", err)
+		return datadir.Identity{}, fmt.Errorf("join: the master's certificate: %w", err)
 	}
 	return writeJoined(s, role.Joined(), got, n, env)
 }
 
 // askAny tries the endpoints until one answers. A refusal ends the search: it
 // would be the same everywhere.
-func askAny(ctx context.Context, js auth.JoinString, ask *syncproto.Join, env Env) (*syncproto.Joined, error) {
+func askAny(ctx context.Context, js auth.JoinString, ask *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
 	var unreachable []string
 	for _, addr := range js.Endpoints {
 		got, err := askAt(ctx, addr, auth.PinnedTLS(js.CAPin, env.Now, auth.ALPNJoin), ask, env)
@@ -73,7 +75,7 @@ func askAny(ctx context.Context, js auth.JoinString, ask *syncproto.Join, env En
 }
 
 // askAt asks the master at an address, whom config makes sure of.
-func askAt(ctx context.Context, addr string, config *tls.Config, ask *syncproto.Join, env Env) (*syncproto.Joined, error) {
+func askAt(ctx context.Context, addr string, cfg *tls.Config, ask *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -81,7 +83,7 @@ func askAt(ctx context.Context, addr string, config *tls.Config, ask *syncproto.
 	defer raw.Close()
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	defer stop()
-	tc := tls.Client(raw, config)
+	tc := tls.Client(raw, cfg)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
@@ -103,27 +105,27 @@ func askAt(ctx context.Context, addr string, config *tls.Config, ask *syncproto.
 	return nil, fmt.Errorf("the master answered with a %s frame", f.Kind())
 }
 
-func writeJoined(s Settings, role auth.Role, got *syncproto.Joined, n *auth.Node, env Env) (Identity, error) {
+func writeJoined(s config.Settings, role auth.Role, got *syncproto.Joined, n *auth.Node, env config.Env) (datadir.Identity, error) {
 	dir := s.Dir
-	id := Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters, City: s.City, Country: s.Country}
+	id := datadir.Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters, City: s.City, Country: s.Country}
 	for _, p := range got.RaftPeers {
 		id.RaftPeers = append(id.RaftPeers, p.Address)
 	}
 	if err := writeTrust(dir, got); err != nil {
-		return Identity{}, fmt.Errorf("join: %w", err)
+		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
 	if err := auth.WriteNode(dir, n); err != nil {
-		return Identity{}, fmt.Errorf("join: %w", err)
+		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
 	if len(got.GossipKey) > 0 {
 		if err := atomicfile.Write(filepath.Join(dir, "gossip.key"), got.GossipKey, 0o600); err != nil {
-			return Identity{}, fmt.Errorf("join: %w", err)
+			return datadir.Identity{}, fmt.Errorf("join: %w", err)
 		}
 	}
-	if _, err := newAdminToken(dir, env); err != nil {
-		return Identity{}, fmt.Errorf("join: %w", err)
+	if _, err := datadir.NewAdminToken(dir, env); err != nil {
+		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
-	return id, writeIdentity(dir, id)
+	return id, datadir.WriteIdentity(dir, id)
 }
 
 // writeTrust keeps the cluster's CA: the key too at a master, which may admit

@@ -20,6 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -181,10 +183,10 @@ func (k *keySync) ask(ctx context.Context, addr string) error {
 
 // takeKeys asks the node at an address, whom config makes sure of, for the keys that this one may
 // have: those of its territories and vault, and then those of gossip.
-func takeKeys(ctx context.Context, addr string, config *tls.Config, env Env, into ...*keyring.Keeper) error {
+func takeKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env, into ...*keyring.Keeper) error {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	return converse(ctx, addr, config, env, func(c *tls.Conn) error {
+	return converse(ctx, addr, cfg, env, func(c *tls.Conn) error {
 		for _, k := range into {
 			if err := k.Take(c); err != nil {
 				return err
@@ -195,7 +197,7 @@ func takeKeys(ctx context.Context, addr string, config *tls.Config, env Env, int
 }
 
 // converse calls the node at an address, whom config makes sure of, and has fn speak with it until ctx ends.
-func converse(ctx context.Context, addr string, config *tls.Config, env Env, fn func(*tls.Conn) error) error {
+func converse(ctx context.Context, addr string, cfg *tls.Config, env config.Env, fn func(*tls.Conn) error) error {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
 		return err
@@ -203,7 +205,7 @@ func converse(ctx context.Context, addr string, config *tls.Config, env Env, fn 
 	defer raw.Close()
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	defer stop()
-	c := tls.Client(raw, config)
+	c := tls.Client(raw, cfg)
 	if err := c.HandshakeContext(ctx); err != nil {
 		return err
 	}
@@ -239,7 +241,7 @@ func (k *keySync) forget(ctx context.Context) error {
 func (k *keySync) noteErased(persons []string) error {
 	k.noting.Lock()
 	defer k.noting.Unlock()
-	noted, err := readErased(k.node.set)
+	noted, err := datadir.ReadErased(k.node.set)
 	if err != nil {
 		return err
 	}
@@ -247,27 +249,27 @@ func (k *keySync) noteErased(persons []string) error {
 	if len(all) == len(noted) {
 		return nil
 	}
-	return atomicfile.Write(k.node.set.path(erasedName), []byte(strings.Join(all, "\n")+"\n"), 0o600)
+	return atomicfile.Write(k.node.set.Path(datadir.ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }
 
 // ImportKeys brings exported keys to the master in dir, which must be stopped: without those of the
 // records that its data say were erased. See [keyring.Keeper.Bring].
 func ImportKeys(dir string, escrow, identity io.Reader) error {
 	const op = "import keys"
-	id, err := ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return err
 	}
 	if id.Role != auth.RoleMaster {
-		return dirError(op, dir, "a replica keeps no keys; import them at a master")
+		return datadir.Errorf(op, dir, "a replica keeps no keys; import them at a master")
 	}
-	release, err := claim(op, dir)
+	release, err := datadir.Lock(op, dir)
 	if err != nil {
 		return err
 	}
 	defer release()
 	var erased []crm.RecordID
-	if path := filepath.Join(dir, "master.db"); !missing(path) {
+	if path := filepath.Join(dir, "master.db"); !datadir.Missing(path) {
 		db, err := store.Open(path, store.Options{ReadOnly: true})
 		if err != nil {
 			return err
@@ -289,7 +291,7 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(k.Bring(escrow, identity, erased), belongIfThere(dir, sealRing, keyring.KeyFile))
+	return errors.Join(k.Bring(escrow, identity, erased), datadir.ChownExisting(dir, sealRing, keyring.KeyFile))
 }
 
 // sealRing is the file of the keys of sealed fields.

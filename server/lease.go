@@ -24,6 +24,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 const (
@@ -62,7 +63,7 @@ type leaseFile struct {
 }
 
 func (n *Node) openLease(ca *x509.Certificate) error {
-	l := &lease{path: n.set.data("lease.json"), site: n.id.Site, ca: ca, replica: n.replica, witness: n.audit, now: n.env.Now, log: n.log(), read: map[crm.NodeID]string{},
+	l := &lease{path: n.set.DataPath("lease.json"), site: n.id.Site, ca: ca, replica: n.replica, witness: n.audit, now: n.env.Now, log: n.log(), read: map[crm.NodeID]string{},
 		refused: meter.Known(meter.Counters("leases_refused_total", "Leases that this node did not take: forged, old or ended.", "code"), auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired)}
 	if err := l.load(); err != nil {
 		return err
@@ -88,7 +89,7 @@ func (l *lease) load() error {
 		return nil
 	}
 	if err != nil {
-		return dirError("open node", l.path, "%v", err)
+		return datadir.Errorf("open node", l.path, "%v", err)
 	}
 	var f leaseFile
 	if err = json.Unmarshal(b, &f); err == nil {

@@ -13,6 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // Outside of a vault stay who the node is, its way to the masters and the operator's token; all
@@ -22,15 +24,15 @@ var private = []string{"journal.db*", "base.db*", "lost-*", "*.scrub", "audit", 
 // MakeVault encrypts what the replica in s.Dir, which must be stopped, has of customers, if there
 // is anything yet. A master has to answer. Nothing is lost and nothing is lacking whenever it ends:
 // the old files serve until the vault is whole, and doing it again finishes it.
-func MakeVault(ctx context.Context, s Settings, env Env) (err error) {
+func MakeVault(ctx context.Context, s config.Settings, env config.Env) (err error) {
 	const op = "make vault"
-	env = env.real()
-	id, err := ReadIdentity(s.Dir)
+	env = env.WithDefaults()
+	id, err := datadir.ReadIdentity(s.Dir)
 	if err != nil {
 		return err
 	}
 	if id.Role == auth.RoleMaster {
-		return dirError(op, s.Dir, "a master has the keys of all vaults, so it has none itself: encrypt the whole disk of its machine")
+		return datadir.Errorf(op, s.Dir, "a master has the keys of all vaults, so it has none itself: encrypt the whole disk of its machine")
 	}
 	if err := fscrypt.MustOwn(s.Dir); err != nil {
 		return err
@@ -54,7 +56,7 @@ func MakeVault(ctx context.Context, s Settings, env Env) (err error) {
 		}
 		defer func() { err = errors.Join(err, v.Shut()) }()
 	} else if len(left) == 0 {
-		return dirError(op, s.Dir, "the node has a vault already")
+		return datadir.Errorf(op, s.Dir, "the node has a vault already")
 	}
 	for _, name := range left {
 		if err := wipe(filepath.Join(s.Dir, name)); err != nil {
@@ -65,7 +67,7 @@ func MakeVault(ctx context.Context, s Settings, env Env) (err error) {
 }
 
 // fillVault makes a vault with copies of the files.
-func fillVault(ctx context.Context, s Settings, id Identity, names []string, env Env) (*fscrypt.Vault, error) {
+func fillVault(ctx context.Context, s config.Settings, id datadir.Identity, names []string, env config.Env) (*fscrypt.Vault, error) {
 	var lock fscrypt.Lock
 	var key fscrypt.Key
 	err := mastersKeys(ctx, s, id, env, func(ring *fieldcrypt.Ring) (err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 // A backup does not replace records that go on where it ends, unless these cannot
@@ -18,7 +19,7 @@ func TestNoNewer(t *testing.T) { inVirtualTime(t, testNoNewer) }
 
 func testNoNewer(t *testing.T) {
 	s, backup := newStopped(t)
-	must(t, NoNewer(s, backup))
+	must(t, recovery.NoNewer(s, backup))
 	m := run(t, s)
 	eventually(t, func() error {
 		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
@@ -28,18 +29,18 @@ func testNoNewer(t *testing.T) {
 	must(t, err)
 	must(t, m.Master().Announce(t.Context(), later))
 	m.stop()
-	err = NoNewer(s, backup)
-	if crm.CodeOf(err) != CodeNewerHere || !strings.Contains(err.Error(), "`tradepost operator raft recover` keeps them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", later.Rev)) {
+	err = recovery.NoNewer(s, backup)
+	if crm.CodeOf(err) != recovery.CodeNewerHere || !strings.Contains(err.Error(), "`tradepost operator raft recover` keeps them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", later.Rev)) {
 		t.Errorf("newer records: %v", err)
 	}
-	must(t, os.WriteFile(s.path("distrusted"), nil, 0o600))
-	if err := NoNewer(s, backup); err != nil {
+	must(t, os.WriteFile(s.Path("distrusted"), nil, 0o600))
+	if err := recovery.NoNewer(s, backup); err != nil {
 		t.Errorf("newer records that are distrusted: %v", err)
 	}
-	must(t, os.Remove(s.path("distrusted")))
-	_, err = Restore(t.Context(), s, backup, quiet)
+	must(t, os.Remove(s.Path("distrusted")))
+	_, err = recovery.Restore(t.Context(), s, backup, quiet)
 	must(t, err)
-	if err := NoNewer(s, backup); crm.CodeOf(err) != CodeNewerHere || !strings.Contains(err.Error(), "`tradepost serve` runs it") {
+	if err := recovery.NoNewer(s, backup); crm.CodeOf(err) != recovery.CodeNewerHere || !strings.Contains(err.Error(), "`tradepost serve` runs it") {
 		t.Errorf("it was restored from there: %v", err)
 	}
 }

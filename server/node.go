@@ -31,6 +31,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -41,9 +43,9 @@ var (
 
 // A Node is one running process: exactly one of master and replica is set.
 type Node struct {
-	id         Identity
-	set        Settings
-	env        Env
+	id         datadir.Identity
+	set        config.Settings
+	env        config.Env
 	master     *master.Master
 	replica    *replica.Replica
 	gossip     *gossip.Gossip // a replica's; a master runs its own
@@ -75,12 +77,12 @@ type Node struct {
 
 // Open opens the node that lives in s.Dir and its ports; nothing is answered
 // before Run. If it fails nothing stays open.
-func Open(s Settings, env Env) (*Node, error) {
-	env = env.real()
+func Open(s config.Settings, env config.Env) (*Node, error) {
+	env = env.WithDefaults()
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	id, release, err := enter(s, env)
+	id, release, err := datadir.Enter(s, env)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +113,7 @@ func (n *Node) open() error {
 	if err != nil {
 		return err
 	}
-	if err := n.id.bears(cert.Identity); err != nil {
+	if err := n.id.CheckCertificate(cert.Identity); err != nil {
 		return err
 	}
 	n.cert, n.ca = cert, ca
@@ -122,10 +124,10 @@ func (n *Node) open() error {
 	if err := fscrypt.MustBeOpen(n.set.Dir); err != nil {
 		return err
 	}
-	if n.tokens, err = auth.LoadTokens(n.set.data()); err != nil {
+	if n.tokens, err = auth.LoadTokens(n.set.DataPath()); err != nil {
 		return err
 	}
-	if n.uses, err = auth.LoadUses(n.set.data()); err != nil {
+	if n.uses, err = auth.LoadUses(n.set.DataPath()); err != nil {
 		return err
 	}
 	if !n.env.NoHTTP {
@@ -275,7 +277,7 @@ func (n *Node) Close() error {
 }
 
 // Identity says who the node is.
-func (n *Node) Identity() Identity { return n.id }
+func (n *Node) Identity() datadir.Identity { return n.id }
 
 // API returns the node for callers in this process. Edits pass every check of [app.App.Write].
 func (n *Node) API() app.Node { return n.app.Trusted(app.System) }
@@ -311,7 +313,7 @@ func (n *Node) AdminToken() (string, error) { return ReadAdminToken(n.set.Dir) }
 func ReadAdminToken(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, "admin.token"))
 	if err != nil {
-		return "", dirError("read token", dir, "%v", err)
+		return "", datadir.Errorf("read token", dir, "%v", err)
 	}
 	return strings.TrimSpace(string(b)), nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/meter"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // An operator is a master with what its node knows and keeps: the httpapi.Masters.
@@ -41,12 +42,12 @@ func (o operator) Hold(on bool) error { return HoldUpgrade(o.n.set.Dir, on) }
 // HoldUpgrade says whether the master in dir wants upgrades finalized by hand only. The master may run meanwhile,
 // also with an earlier program. The error is of code invalid if dir is not a master's.
 func HoldUpgrade(dir string, on bool) error {
-	id, err := ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return err
 	}
 	if id.Role != auth.RoleMaster {
-		return dirError("hold upgrade", dir, "the directory is of a replica; only masters finalize upgrades")
+		return datadir.Errorf("hold upgrade", dir, "the directory is of a replica; only masters finalize upgrades")
 	}
 	path := filepath.Join(dir, master.HoldFile)
 	if on {

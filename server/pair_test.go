@@ -21,6 +21,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
@@ -31,7 +33,7 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-var quiet = Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"}
+var quiet = config.Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"}
 
 // A running is a node that runs until stop.
 type running struct {
@@ -40,12 +42,12 @@ type running struct {
 	stop func()
 }
 
-func run(t *testing.T, s Settings) *running {
+func run(t *testing.T, s config.Settings) *running {
 	t.Helper()
 	return runIn(t, s, quiet)
 }
 
-func runIn(t *testing.T, s Settings, env Env) *running {
+func runIn(t *testing.T, s config.Settings, env config.Env) *running {
 	t.Helper()
 	n, err := Open(s, env)
 	must(t, err)
@@ -84,11 +86,11 @@ func eventually(t *testing.T, fn func() error) {
 	}
 }
 
-func settings(t *testing.T, dir string) Settings {
+func settings(t *testing.T, dir string) config.Settings {
 	t.Helper()
-	s := DefaultSettings()
+	s := config.Default()
 	s.Dir = dir
-	s.Listen = Addresses{HTTP: testport.Reserve(t), Sync: testport.Reserve(t), Raft: testport.Reserve(t)}
+	s.Listen = config.Addresses{HTTP: testport.Reserve(t), Sync: testport.Reserve(t), Raft: testport.Reserve(t)}
 	return s
 }
 
@@ -269,7 +271,7 @@ func testCheckDir(t *testing.T, master, replica string) {
 	// The site's name in node.json decides which territories may lie here: a
 	// check of the store alone would not notice.
 	other := clone(t, replica)
-	must(t, writeIdentity(other, Identity{Cluster: mustIdentity(t, replica).Cluster, Role: auth.RoleReplica, Site: "hq", Node: mustIdentity(t, replica).Node}))
+	must(t, datadir.WriteIdentity(other, datadir.Identity{Cluster: mustIdentity(t, replica).Cluster, Role: auth.RoleReplica, Site: "hq", Node: mustIdentity(t, replica).Node}))
 	found, err := CheckDir(t.Context(), other, t.TempDir())
 	if err != nil || !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == "base/live" && f.Item == "iberia" }) {
 		t.Errorf("a territory that is not the site's: %v, %v", found, err)
@@ -295,9 +297,9 @@ func testCheckDir(t *testing.T, master, replica string) {
 }
 
 // testWrongFiles: a directory whose files do not belong together is refused.
-func testWrongFiles(t *testing.T, master, replica Settings) {
+func testWrongFiles(t *testing.T, master, replica config.Settings) {
 	for name, c := range map[string]struct {
-		of   Settings
+		of   config.Settings
 		edit func(dir string) error
 		code crm.Code
 		want string
@@ -305,7 +307,7 @@ func testWrongFiles(t *testing.T, master, replica Settings) {
 		"IdentityOfOtherNode": {replica, func(dir string) error {
 			id := mustIdentity(t, dir)
 			id.Node = 77
-			return writeIdentity(dir, id)
+			return datadir.WriteIdentity(dir, id)
 		}, crm.CodeInvalid, "files of two nodes"},
 		"IdentityWithoutRole": {replica, func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":1,"cluster":"c","site":"s","node":1}`), 0o600)
@@ -338,9 +340,9 @@ func testWrongFiles(t *testing.T, master, replica Settings) {
 	}
 }
 
-func mustIdentity(t *testing.T, dir string) Identity {
+func mustIdentity(t *testing.T, dir string) datadir.Identity {
 	t.Helper()
-	id, err := ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	must(t, err)
 	return id
 }
@@ -350,7 +352,7 @@ func clone(t *testing.T, dir string) string {
 	to := filepath.Join(t.TempDir(), "clone")
 	must(t, os.CopyFS(to, os.DirFS(dir)))
 	for _, name := range []string{"node.key", "ca.key", "tokens.json", "admin.token"} { // CopyFS keeps no modes
-		if path := filepath.Join(to, name); !missing(path) {
+		if path := filepath.Join(to, name); !datadir.Missing(path) {
 			must(t, os.Chmod(path, 0o600))
 		}
 	}

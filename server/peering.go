@@ -10,6 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // peering is the httpapi.Peering of a node.
@@ -17,16 +19,16 @@ type peering struct{ n *Node }
 
 func (p peering) Certificates() ([]api.Certificate, error) {
 	n := p.n
-	describe := func(kind string, of Identity, c *x509.Certificate) api.Certificate {
+	describe := func(kind string, of datadir.Identity, c *x509.Certificate) api.Certificate {
 		return api.Certificate{Kind: kind, Node: of.Node, Site: of.Site, Serial: c.SerialNumber.Text(16), Ends: c.NotAfter.UTC()}
 	}
-	list := []api.Certificate{describe("ca", Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
+	list := []api.Certificate{describe("ca", datadir.Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
 	if n.set.WebCert == "" {
 		return list, nil
 	}
 	web, err := tls.LoadX509KeyPair(n.set.WebCert, n.set.WebKey)
 	if err != nil {
-		return nil, badSetting("web_cert", "%v; the node goes on with the pair that it had, and would not start with this one", err)
+		return nil, config.Invalid("web_cert", "%v; the node goes on with the pair that it had, and would not start with this one", err)
 	}
 	return append(list, describe("web", n.id, web.Leaf)), nil
 }

@@ -17,7 +17,7 @@ import (
 
 func (n *Node) openProber() (err error) {
 	c := probe.Config{Settings: n.set.WAN, Node: uint32(n.id.Node), Directory: n.locations, Uplinks: n.uplinks, Dial: n.dialProbe,
-		File: n.set.path("wan.json.gz"), Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
+		File: n.set.Path("wan.json.gz"), Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
 		Registry: n.registry, Now: n.env.Now, Logger: n.log()}
 	g := n.gossip
 	if n.master != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
@@ -23,7 +24,7 @@ type certRenewer struct {
 	ca      *x509.Certificate
 	dir     string
 	masters func() []string // sync addresses, for a replica
-	env     Env
+	env     config.Env
 }
 
 func (n *Node) certRenewer() *certRenewer {

@@ -25,7 +25,7 @@ func testRenew(t *testing.T) {
 		}
 	}
 	// One that is shown and not on the disk would never be due again, and the next start would find the old one ended.
-	shown, file := replica.cert.Shown(), replica.set.path("node.crt")
+	shown, file := replica.cert.Shown(), replica.set.Path("node.crt")
 	must(t, errors.Join(os.Remove(file), os.Mkdir(file, 0o700)))
 	if err := replica.certRenewer().renew(t.Context()); err == nil || replica.cert.Shown() != shown {
 		t.Errorf("a certificate that cannot be written is shown: %v", err)

@@ -13,31 +13,34 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A restore that is refused changes nothing: the master runs, the directory is a
 // branch's or nobody's, or the file is no backup.
 func TestRestore_Refuses(t *testing.T) {
-	s := DefaultSettings()
+	s := config.Default()
 	s.Dir = filepath.Join(t.TempDir(), "n")
-	if _, err := Restore(t.Context(), s, "b.db", Env{}); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := recovery.Restore(t.Context(), s, "b.db", config.Env{}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("nobody's directory: %v", err)
 	}
-	id, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, Env{})
+	id, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, config.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Promote(t.Context(), s, Env{}); crm.CodeOf(err) != crm.CodeNotFound {
+	if _, err := recovery.Promote(t.Context(), s, config.Env{}); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("a master without data is promoted: %v", err)
 	}
-	db, err := store.Open(s.path("master.db"), store.Options{})
+	db, err := store.Open(s.Path("master.db"), store.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, begin := range map[string]func() error{
-		"restore": func() error { _, err := Restore(t.Context(), s, "b.db", Env{}); return err },
-		"promote": func() error { _, err := Promote(t.Context(), s, Env{}); return err },
+		"restore": func() error { _, err := recovery.Restore(t.Context(), s, "b.db", config.Env{}); return err },
+		"promote": func() error { _, err := recovery.Promote(t.Context(), s, config.Env{}); return err },
 	} {
 		if err := begin(); crm.CodeOf(err) != crm.CodeLocked {
 			t.Errorf("%s of a master that runs: %v", name, err)
@@ -50,20 +53,20 @@ func TestRestore_Refuses(t *testing.T) {
 	if err := os.WriteFile(bad, make([]byte, 1<<16), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Restore(t.Context(), s, bad, Env{}); crm.CodeOf(err) != crm.CodeCorrupt {
+	if _, err := recovery.Restore(t.Context(), s, bad, config.Env{}); crm.CodeOf(err) != crm.CodeCorrupt {
 		t.Errorf("a damaged file: %v", err)
 	}
-	if _, err := os.Stat(s.path("master.db")); err != nil {
+	if _, err := os.Stat(s.Path("master.db")); err != nil {
 		t.Errorf("what was there is gone: %v", err)
 	}
-	if left, err := filepath.Glob(s.path("before-*")); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(s.Path("before-*")); err != nil || len(left) > 0 {
 		t.Errorf("%v, %v", left, err)
 	}
 	id.Role = auth.RoleReplica
-	if err := writeIdentity(s.Dir, id); err != nil {
+	if err := datadir.WriteIdentity(s.Dir, id); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Restore(t.Context(), s, bad, Env{}); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := recovery.Restore(t.Context(), s, bad, config.Env{}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("a branch's directory: %v", err)
 	}
 }
@@ -115,7 +118,7 @@ func testRestoreGivesNoNumberAgain(t *testing.T) {
 			given[what+number] = true
 		}
 		m.stop()
-		_, err := Restore(t.Context(), s, backup, Env{Logger: quiet.Logger, Now: time.Now})
+		_, err := recovery.Restore(t.Context(), s, backup, config.Env{Logger: quiet.Logger, Now: time.Now})
 		must(t, err)
 	}
 }
@@ -143,7 +146,7 @@ func testRestoreLeavesNoTokenOpen(t *testing.T) {
 	must(t, err)
 	token()
 	m.stop()
-	done, err := Restore(t.Context(), s, backup, quiet)
+	done, err := recovery.Restore(t.Context(), s, backup, quiet)
 	if err != nil || done.Tokens != 1 {
 		t.Fatalf("%+v, %v", done, err)
 	}

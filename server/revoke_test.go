@@ -25,7 +25,7 @@ func testRevocation(t *testing.T) {
 		eventually(t, func() (err error) { token, err = replica.api.GiveToken(ctx, "user", user.Item.ID); return err })
 		return token
 	}().Token
-	bearer, err := auth.NewBearer(master.env.real().Rand)
+	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
 	must(t, err)
 	hash := auth.HashBearer(bearer)
 	now := time.Now().UTC()

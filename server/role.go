@@ -15,6 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 func (n *Node) openMaster(cert *auth.Node) error {
@@ -26,7 +28,7 @@ func (n *Node) openMaster(cert *auth.Node) error {
 	if err != nil {
 		return err
 	}
-	if err := n.set.sameRaftLog(); err != nil {
+	if err := n.set.CheckRaftLog(); err != nil {
 		return err
 	}
 	g, err := n.gossipConfig()
@@ -37,8 +39,8 @@ func (n *Node) openMaster(cert *auth.Node) error {
 	n.master, err = master.Open(master.Config{
 		Dir: n.set.Dir, Node: cert, CA: ca, CAKey: key, City: n.set.City, Country: n.set.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
-		SyncAddress: advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
-		HTTPAddress: advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP),
+		SyncAddress: config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: config.Advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
+		HTTPAddress: config.Advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP),
 		Preset:      n.set.Preset, LogStore: n.set.RaftLog, Protocol: n.env.Protocol, Gossip: g, Witness: n.witness(),
 		Stock: catalog.Missing, Keys: n.keySync.give, Fleet: n.answerPeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
@@ -46,21 +48,6 @@ func (n *Node) openMaster(cert *auth.Node) error {
 		n.watchAutopilot()
 	}
 	return err
-}
-
-// raftLogFiles are the files by which the kinds of Raft log are known.
-var raftLogFiles = map[string]string{"wal": "wal-meta.db", "bbolt": "log.db"}
-
-// sameRaftLog refuses to begin a second Raft log beside the one of another kind
-// that is there: the master would forget how it voted and what it had agreed to.
-func (s *Settings) sameRaftLog() error {
-	for kind, name := range raftLogFiles {
-		path := s.path("raft", name)
-		if _, err := os.Stat(path); err == nil && kind != s.RaftLog {
-			return badSetting("raft_log", "%q, but %s is a log of kind %s; a master keeps the kind it began with: say --raft-log %s, or remove the master and join it anew", s.RaftLog, path, kind, kind)
-		}
-	}
-	return nil
 }
 
 // bootstrap starts the cluster the first time its first master runs, and then
@@ -76,7 +63,7 @@ func (n *Node) bootstrap(ctx context.Context) error {
 	n.log().Info("the cluster has begun", "cluster", n.id.Cluster)
 	id := n.id
 	id.Bootstrap = false
-	return writeIdentity(n.set.Dir, id)
+	return datadir.WriteIdentity(n.set.Dir, id)
 }
 
 // serves reports whether the node serves replicas.
@@ -89,7 +76,7 @@ func (n *Node) relay(cert *auth.Node, ca *x509.Certificate) *replica.Relay {
 	}
 	return &replica.Relay{
 		Listen:  func() (net.Listener, error) { return n.env.Listen(n.set.Listen.Sync) },
-		Address: advertised(n.set.Advertise.Sync, n.set.Listen.Sync),
+		Address: config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync),
 		TLS:     auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
 		Link:    auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
 		Keys:    n.keySync.give,
@@ -108,7 +95,7 @@ func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
 		}
 	}
 	n.replica, err = replica.Open(replica.Config{
-		Dir: n.set.data(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
+		Dir: n.set.DataPath(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
 		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.env.Protocol, Relay: n.relay(cert, ca),
 		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purge, Witness: n.witness(),
 	})
@@ -161,22 +148,22 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 	if n.set.Listen.Gossip == "" {
 		return nil, nil
 	}
-	key, err := os.ReadFile(n.set.path("gossip.key"))
+	key, err := os.ReadFile(n.set.Path("gossip.key"))
 	if errors.Is(err, fs.ErrNotExist) {
 		n.log().Warn("gossip is off: this node was given no gossip key")
 		return nil, nil
 	}
 	if err != nil {
-		return nil, dirError("open node", n.set.path("gossip.key"), "%v", err)
+		return nil, datadir.Errorf("open node", n.set.Path("gossip.key"), "%v", err)
 	}
 	n.gossipKeys.joinedWith = key
 	c := &gossip.Config{
 		Key: gossipKeys(n.gossipKeys.keys.Ring(), key, n.env.Now())[0], Label: n.id.Cluster, Preset: gossip.WAN, Logger: n.env.Logger, Bind: n.set.Listen.Gossip, Advertise: n.set.Advertise.Gossip, NoDrain: !n.env.Drain,
-		Meta:  gossip.Meta{Node: uint32(n.id.Node), Role: string(n.id.Role), Site: n.id.Site, HTTP: advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP)},
+		Meta:  gossip.Meta{Node: uint32(n.id.Node), Role: string(n.id.Role), Site: n.id.Site, HTTP: config.Advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP)},
 		Seeds: func(context.Context) []string { return n.gossipSeeds() },
 	}
 	if n.serves() {
-		c.Meta.Sync = advertised(n.set.Advertise.Sync, n.set.Listen.Sync)
+		c.Meta.Sync = config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync)
 	}
 	if n.env.ListenPacket == nil {
 		return c, nil
@@ -194,7 +181,7 @@ func (n *Node) simulateGossip(c *gossip.Config) error {
 	if err != nil {
 		return errors.Join(err, pc.Close())
 	}
-	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, advertised(n.set.Advertise.Gossip, n.set.Listen.Gossip))
+	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, config.Advertised(n.set.Advertise.Gossip, n.set.Listen.Gossip))
 	return nil
 }
 

@@ -137,7 +137,7 @@ func (n *Node) scrubbers() (loops []func(context.Context) error) {
 	n.registry.MustRegister(ended)
 	add := func(name string, step func(context.Context, []byte, int) ([]byte, int, error), stats func() store.Stats) {
 		s := &scrubber{name: name, step: step, stats: stats, every: n.set.Scrub.Every, rate: int64(n.set.Scrub.MBPerSecond) << 20,
-			place: n.set.data(name + ".scrub"), log: n.log(), ended: ended.WithLabelValues(name)}
+			place: n.set.DataPath(name + ".scrub"), log: n.log(), ended: ended.WithLabelValues(name)}
 		loops = append(loops, s.Run)
 	}
 	if n.master != nil {

@@ -129,7 +129,9 @@ func testSealed(t *testing.T) {
 	must(t, err)
 	silva = twin.Item.ID
 	old := master.sealedValue(t, "contact", silva, "national_id")
-	must(t, master.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Grow(quiet.real().Rand, time.Now()) }))
+	must(t, master.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		return r.Grow(quiet.WithDefaults().Rand, time.Now())
+	}))
 	must(t, branch.keySync.fetch(ctx, branch.above())) // it would ask within half a minute
 	eventually(t, func() error {
 		for _, at := range [][3]string{{"account", customer.Item.ID, "bank_account"}, {"contact", silva, "national_id"}} {

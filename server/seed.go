@@ -6,15 +6,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // Seed fetches the decided records for a master that has joined and not run yet;
 // for any other node it does nothing. It comes before Open, and goes on where it
 // was interrupted. If nobody gives them Raft will; only a master that must not
 // run gets an error, and one that is told to stop.
-func Seed(ctx context.Context, s Settings, env Env) error {
-	env = env.real()
-	id, release, err := enter(s, env)
+func Seed(ctx context.Context, s config.Settings, env config.Env) error {
+	env = env.WithDefaults()
+	id, release, err := datadir.Enter(s, env)
 	if err != nil {
 		return err
 	}
@@ -22,7 +24,7 @@ func Seed(ctx context.Context, s Settings, env Env) error {
 	if id.Role != auth.RoleMaster || len(id.RaftPeers) == 0 {
 		return nil
 	}
-	ca, cert, err := credentials(s, id, env)
+	ca, cert, err := datadir.LoadCredentials(s, id, env)
 	if err != nil {
 		return err
 	}

@@ -9,11 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 func (n *Node) writeBackup(ctx context.Context, w io.Writer) error {
@@ -39,24 +39,24 @@ func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".backup-*")
 	if err != nil {
-		return b, dirError(op, path, "no file can be made there: %v", err)
+		return b, datadir.Errorf(op, path, "no file can be made there: %v", err)
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, remove(f.Name()))
+			err = errors.Join(err, datadir.Remove(f.Name()))
 		}
 	}()
 	if err := write(f); err != nil {
-		return b, errors.Join(noRoom(op, path, err), f.Close())
+		return b, errors.Join(datadir.NoRoom(op, path, err), f.Close())
 	}
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return b, noRoom(op, path, err)
+		return b, datadir.NoRoom(op, path, err)
 	}
 	if b, err = master.VerifyBackup(ctx, f.Name()); err != nil {
 		return b, fmt.Errorf("%s: what was written is not sound: %w", op, err)
 	}
 	if err := os.Rename(f.Name(), path); err != nil {
-		return b, dirError(op, path, "%v", err)
+		return b, datadir.Errorf(op, path, "%v", err)
 	}
 	return b, atomicfile.SyncDir(filepath.Dir(path))
 }
@@ -64,19 +64,4 @@ func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (
 // VerifyBackup reads a backup file whole; see [master.VerifyBackup].
 func VerifyBackup(ctx context.Context, path string) (master.BackupInfo, error) {
 	return master.VerifyBackup(ctx, path)
-}
-
-// noRoom says it plainly if err is that the disk is full.
-func noRoom(op, path string, err error) error {
-	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
-		return err
-	}
-	return &crm.Error{Code: crm.CodeDiskFull, Op: op, Item: path, Message: "there is no room for the file; nothing was kept of it, and nothing was announced", Err: err}
-}
-
-func remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 const (
@@ -45,7 +47,7 @@ func newLock(ring *fieldcrypt.Ring, n crm.NodeID, turn uint32, now time.Time) (f
 
 // mastersKeys calls use with the keys that masters give to the node in s.Dir, one after the other until
 // it returns nil: a master that was away may not have the newest yet.
-func mastersKeys(ctx context.Context, s Settings, id Identity, env Env, use func(*fieldcrypt.Ring) error) error {
+func mastersKeys(ctx context.Context, s config.Settings, id datadir.Identity, env config.Env, use func(*fieldcrypt.Ring) error) error {
 	ca, err := auth.LoadCACert(s.Dir)
 	if err != nil {
 		return err
@@ -81,7 +83,7 @@ func mastersKeys(ctx context.Context, s Settings, id Identity, env Env, use func
 
 // claimFiles keeps the replica in dir from being run until release is called.
 func claimFiles(op, dir string) (release func(), err error) {
-	release, err = claim(op, dir)
+	release, err = datadir.Lock(op, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -99,8 +101,8 @@ func claimFiles(op, dir string) (release func(), err error) {
 
 // OpenVault returns when the data of the node in s.Dir can be read: at once if it has no vault,
 // else as soon as a master gives the key, or somebody enters a recovery key by [RecoverVault].
-func OpenVault(ctx context.Context, s Settings, env Env) error {
-	env = env.real()
+func OpenVault(ctx context.Context, s config.Settings, env config.Env) error {
+	env = env.WithDefaults()
 	if left, err := plain(s.Dir); err == nil && len(left) > 0 && fscrypt.Within(s.Dir) != s.Dir {
 		env.Logger.Warn("data of customers lie outside of the vault; stop the node and run tradepost vault make again, which removes them", "files", left)
 	}
@@ -124,8 +126,8 @@ func OpenVault(ctx context.Context, s Settings, env Env) error {
 
 // AskVault opens the vault of the node in s.Dir, if it has one that is shut, with the key that a
 // master gives. The error is of code unavailable if none does.
-func AskVault(ctx context.Context, s Settings, env Env) error {
-	env = env.real()
+func AskVault(ctx context.Context, s config.Settings, env config.Env) error {
+	env = env.WithDefaults()
 	v, err := fscrypt.Find(s.Dir, replaceFile)
 	if v == nil || err != nil {
 		return err
@@ -136,7 +138,7 @@ func AskVault(ctx context.Context, s Settings, env Env) error {
 	if err := fscrypt.MustOwn(s.Dir); err != nil {
 		return err
 	}
-	id, err := ReadIdentity(s.Dir)
+	id, err := datadir.ReadIdentity(s.Dir)
 	if err != nil {
 		return err
 	}
@@ -167,7 +169,7 @@ func RecoverVault(dir string, key fscrypt.Key) error {
 // counts as heard from then on, so the node changes the lock as soon as it can. The error is of code
 // forbidden for who cannot open it: see [fscrypt.MustOwn].
 func VaultLock(dir string) (crm.NodeID, fscrypt.Lock, error) {
-	id, err := ReadIdentity(dir)
+	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return 0, fscrypt.Lock{}, err
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -81,7 +82,7 @@ func backAgain(t *testing.T, of *running) (addr string) {
 }
 
 // runUntilRestart runs a branch that the master has told to restart.
-func runUntilRestart(t *testing.T, master *running, s Settings) {
+func runUntilRestart(t *testing.T, master *running, s config.Settings) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -16,7 +16,7 @@ const remembered = 28 * 24 * time.Hour
 // it counts what they see now. A witness that cannot be read leaves it to learn anew.
 func (n *Node) recall(ctx context.Context) error {
 	past := anomaly.New(n.set.Watch)
-	for f, err := range audit.Read(n.set.data("audit"), audit.Query{From: n.env.Now().Add(-remembered)}) {
+	for f, err := range audit.Read(n.set.DataPath("audit"), audit.Query{From: n.env.Now().Add(-remembered)}) {
 		if ctx.Err() != nil {
 			return nil
 		}

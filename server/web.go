@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // webEvery is the least time between two looks at the files of the web's certificate.
@@ -32,7 +34,7 @@ func (n *Node) secured(lis net.Listener) (net.Listener, error) {
 	}
 	c := &webCert{cert: n.set.WebCert, key: n.set.WebKey, log: n.log()}
 	if err := c.load(); err != nil {
-		return lis, badSetting("web_cert", "%v", err)
+		return lis, config.Invalid("web_cert", "%v", err)
 	}
 	return securedListener{tls.NewListener(lis, &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: c.get}), c}, nil
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // writeWebCert writes a certificate for 127.0.0.1 that vouches for itself, as web.crt and web.key.
@@ -88,17 +89,17 @@ func TestWeb_NewCertificate(t *testing.T) {
 
 func TestSettings_Web(t *testing.T) {
 	for name, c := range map[string]struct {
-		edit func(*Settings)
+		edit func(*config.Settings)
 		ok   bool
 	}{
-		"loopback":           {func(s *Settings) { s.Listen.HTTP = "[::1]:8400" }, true},
-		"everywhere":         {func(s *Settings) { s.Listen.HTTP = ":8400" }, false},
-		"another address":    {func(s *Settings) { s.Listen.HTTP = "10.1.2.3:8400" }, false},
-		"behind a proxy":     {func(s *Settings) { s.Listen.HTTP, s.WebProxy = ":8400", true }, true},
-		"with a certificate": {func(s *Settings) { s.Listen.HTTP, s.WebCert, s.WebKey = ":8400", "a", "b" }, true},
-		"without the key":    {func(s *Settings) { s.WebCert = "a" }, false},
+		"loopback":           {func(s *config.Settings) { s.Listen.HTTP = "[::1]:8400" }, true},
+		"everywhere":         {func(s *config.Settings) { s.Listen.HTTP = ":8400" }, false},
+		"another address":    {func(s *config.Settings) { s.Listen.HTTP = "10.1.2.3:8400" }, false},
+		"behind a proxy":     {func(s *config.Settings) { s.Listen.HTTP, s.WebProxy = ":8400", true }, true},
+		"with a certificate": {func(s *config.Settings) { s.Listen.HTTP, s.WebCert, s.WebKey = ":8400", "a", "b" }, true},
+		"without the key":    {func(s *config.Settings) { s.WebCert = "a" }, false},
 	} {
-		s := DefaultSettings()
+		s := config.Default()
 		c.edit(&s)
 		if err := s.Validate(); (err == nil) != c.ok {
 			t.Errorf("%s: %v", name, err)

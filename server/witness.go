@@ -11,11 +11,12 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // openAudit opens the witness of what people do at this node, which signs as the node.
 func (n *Node) openAudit(cert *auth.Node) (err error) {
-	if n.audit, err = audit.Open(audit.Config{Dir: n.set.data("audit"), Signer: cert.NoteSigner(), Now: n.env.Now, Keep: int64(n.set.AuditMB) << 20, Logger: n.log()}); err != nil {
+	if n.audit, err = audit.Open(audit.Config{Dir: n.set.DataPath("audit"), Signer: cert.NoteSigner(), Now: n.env.Now, Keep: int64(n.set.AuditMB) << 20, Logger: n.log()}); err != nil {
 		return err
 	}
 	measure := func(name, help string, of func(audit.Stats) float64) {
@@ -60,7 +61,7 @@ func (n *Node) verifyAudit() (audit.Verified, string, error) {
 func VerifyAudit(dir string, ca *x509.Certificate, known audit.Known) (v audit.Verified, signer string, err error) {
 	cert, err := os.ReadFile(filepath.Join(dir, "node.crt"))
 	if err != nil {
-		return v, "", dirError("verify audit log", dir, "%v", err)
+		return v, "", datadir.Errorf("verify audit log", dir, "%v", err)
 	}
 	by, err := auth.NoteVerifier(cert, ca)
 	if err != nil {

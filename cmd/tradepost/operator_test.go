@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
@@ -31,9 +32,9 @@ var ofRealMasters = []string{"operator autopilot get", "operator autopilot state
 // loneMaster runs a cluster of one master, and returns how commands reach it, and its directory.
 func loneMaster(t *testing.T) (*desk, string) {
 	t.Helper()
-	s, env := server.DefaultSettings(), server.Env{Logger: slog.New(slog.DiscardHandler)}
+	s, env := config.Default(), config.Env{Logger: slog.New(slog.DiscardHandler)}
 	s.Dir, s.RaftLog = t.TempDir(), "memory"
-	s.Listen = server.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
+	s.Listen = config.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
 	s.Advertise.Sync = "127.0.0.1:1" // a join string needs a port, and nobody calls
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)

@@ -29,6 +29,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
 )
 
@@ -62,12 +63,12 @@ func newLive(t *testing.T) *live {
 	backups := t.TempDir()
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
-	l.Cluster, err = demo.New(t.Context(), demo.Options{Cities: []string{"Madrid", "Warsaw"}, Dir: t.TempDir(), Configure: func(s *server.Settings) {
-		s.OpenMetrics, s.Traces = true, server.Traces{Endpoint: traces.URL, Sample: 1}
+	l.Cluster, err = demo.New(t.Context(), demo.Options{Cities: []string{"Madrid", "Warsaw"}, Dir: t.TempDir(), Configure: func(s *config.Settings) {
+		s.OpenMetrics, s.Traces = true, config.Traces{Endpoint: traces.URL, Sample: 1}
 		if filepath.Base(s.Dir) == "m1" {
 			s.Backup.Target, s.Backup.Recipients = backups, []string{key.Recipient().String()}
 		}
-	}}, server.Env{Logger: slog.New(slog.DiscardHandler)})
+	}}, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	must(t, err)
 	t.Cleanup(func() { must(t, l.Close()) })
 	return l

@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // headOffice is the site of the masters.
@@ -22,7 +22,7 @@ const headOffice = "head-office"
 // A Cluster is masters and replicas in this process.
 type Cluster struct {
 	opts    Options
-	env     server.Env // what the nodes have in common
+	env     config.Env // what the nodes have in common
 	net     *simnet.Network
 	dir     string
 	madeDir bool           // dir is to be removed at the end
@@ -38,7 +38,7 @@ type Cluster struct {
 // every branch holds its records. The nodes run until Close; ctx bounds New
 // only. Time, dialling and listening of env are replaced. If New fails, nothing
 // runs and a temporary directory is gone.
-func New(ctx context.Context, o Options, env server.Env) (*Cluster, error) {
+func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -151,10 +151,10 @@ func (c *Cluster) add(name string, role auth.Role, site string, place wan.Site) 
 }
 
 // settings returns what an admin would have chosen for the n-th node.
-func (c *Cluster) settings(m *Member, n int) server.Settings {
-	s := server.DefaultSettings()
+func (c *Cluster) settings(m *Member, n int) config.Settings {
+	s := config.Default()
 	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Place.City, m.Place.Country
-	s.Listen = server.Addresses{HTTP: m.Name + wanHTTP}
+	s.Listen = config.Addresses{HTTP: m.Name + wanHTTP}
 	s.WAN.Every = c.opts.ProbeEvery
 	s.WebProxy = c.opts.Virtual // other machines are in this process
 	if !c.opts.Virtual {

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // Run is `tradepost dev`: it starts a cluster, writes to w where its nodes are
 // and what to try, and keeps it running until ctx ends, which is no error. With
 // Options.Story it tells the story instead and ends with it. Several goroutines write to w.
-func Run(ctx context.Context, o Options, env server.Env, w io.Writer) (err error) {
+func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error) {
 	o = o.withDefaults()
 	fmt.Fprintf(w, "Starting %d masters and %d branches with %d accounts …\n", o.Masters, o.Sites, o.Accounts)
 	start := time.Now()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func TestOptions_Refused(t *testing.T) {
@@ -37,7 +37,7 @@ func TestOptions_Refused(t *testing.T) {
 		"story needs branches": {Options{Sites: 2, Story: true}, "sites"},
 		"story needs masters":  {Options{Masters: 1, Story: true}, "masters"},
 	} {
-		_, err := New(t.Context(), c.o, server.Env{})
+		_, err := New(t.Context(), c.o, config.Env{})
 		e, ok := err.(*crm.Error)
 		if !ok || e.Code != crm.CodeInvalid || e.Item != c.item {
 			t.Errorf("%s: error %v, want invalid and %s", name, err, c.item)
@@ -101,7 +101,7 @@ func TestRun_RealTime(t *testing.T) {
 		}
 	}}
 	o := Options{Cities: []string{"Tokyo"}, Accounts: 5, Dir: dir}
-	if err := Run(ctx, o, server.Env{Logger: slog.New(slog.DiscardHandler)}, out); err != nil {
+	if err := Run(ctx, o, config.Env{Logger: slog.New(slog.DiscardHandler)}, out); err != nil {
 		t.Fatal(err)
 	}
 	if len(addrs) != 4 {

@@ -2,7 +2,7 @@
 // and a replica in each of several cities, each with a data directory and
 // listeners of its own, over the simulated WAN of package simnet.
 //
-//	c, err := demo.New(ctx, demo.Options{Sites: 3}, server.Env{})
+//	c, err := demo.New(ctx, demo.Options{Sites: 3}, config.Env{})
 //	if err != nil { … }
 //	defer c.Close()
 //	err = c.Cut("tokyo")

@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // A Member is a node of the cluster, up or down.
@@ -27,7 +28,7 @@ type Member struct {
 	c     *Cluster
 
 	mu       sync.Mutex // protects the rest
-	settings server.Settings
+	settings config.Settings
 	protocol uint16 // see Install
 	host     *simnet.Host
 	node     *server.Node // nil while down
@@ -39,7 +40,7 @@ type Member struct {
 }
 
 // env returns the world as this node sees it.
-func (m *Member) env(h *simnet.Host) server.Env {
+func (m *Member) env(h *simnet.Host) config.Env {
 	env := m.c.env
 	env.Protocol = m.protocol
 	env.Dial = h.Dial

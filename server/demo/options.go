@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // Bounds of the Options.
@@ -26,7 +26,7 @@ const (
 // Options say what a cluster consists of. The zero Options are 3 masters in
 // Europe and 3 branches far from each other, without data.
 type Options struct {
-	Configure func(*server.Settings) // changes what is chosen for each node; may be nil
+	Configure func(*config.Settings) // changes what is chosen for each node; may be nil
 
 	Sites     int                // branches; 0 means 3, or as many as there are Cities
 	Cities    []string           // where the branches stand, of the WAN's; empty: far from each other

@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/probe"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // The nodes find by themselves what the simulator was given.
@@ -25,7 +25,7 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		}
 		const bandwidth = 250_000
 		ctx := t.Context()
-		c, err := New(ctx, Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true, Bandwidth: bandwidth, ProbeEvery: probe.DefaultEvery}, server.Env{Logger: slog.New(slog.DiscardHandler)})
+		c, err := New(ctx, Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true, Bandwidth: bandwidth, ProbeEvery: probe.DefaultEvery}, config.Env{Logger: slog.New(slog.DiscardHandler)})
 		check(err)
 		defer func() { check(c.Close()) }()
 		desk := c.Desk(c.Branches()[0])

@@ -8,6 +8,9 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 // Backup writes a backup of the master that leads to path and announces it.
@@ -31,19 +34,21 @@ func (c *Cluster) Backup(ctx context.Context, path string) (master.BackupInfo, e
 }
 
 // Restore restores the backup at path on a master that is down and starts it.
-func (c *Cluster) Restore(ctx context.Context, m *Member, path string) (server.Restored, error) {
-	return c.beginAnew(ctx, m, func(s server.Settings, env server.Env) (server.Restored, error) {
-		return server.Restore(ctx, s, path, env)
+func (c *Cluster) Restore(ctx context.Context, m *Member, path string) (datadir.Restored, error) {
+	return c.beginAnew(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
+		return recovery.Restore(ctx, s, path, env)
 	})
 }
 
 // Promote makes a master that is down the only one, with its own data, and starts
 // it.
-func (c *Cluster) Promote(ctx context.Context, m *Member) (server.Restored, error) {
-	return c.beginAnew(ctx, m, func(s server.Settings, env server.Env) (server.Restored, error) { return server.Promote(ctx, s, env) })
+func (c *Cluster) Promote(ctx context.Context, m *Member) (datadir.Restored, error) {
+	return c.beginAnew(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
+		return recovery.Promote(ctx, s, env)
+	})
 }
 
-func (c *Cluster) beginAnew(ctx context.Context, m *Member, begin func(server.Settings, server.Env) (server.Restored, error)) (server.Restored, error) {
+func (c *Cluster) beginAnew(ctx context.Context, m *Member, begin func(config.Settings, config.Env) (datadir.Restored, error)) (datadir.Restored, error) {
 	m.mu.Lock()
 	s, h := m.settings, m.host
 	m.mu.Unlock()

@@ -21,7 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // cityMatrix is where the public data set lies of which wan.World is a copy.
@@ -50,7 +50,7 @@ func playMove(t *testing.T, pause time.Duration, play func(*move)) {
 		defer cancel()
 		m := &move{T: t, ctx: ctx}
 		var err error
-		m.c, err = New(ctx, o, server.Env{Logger: slog.New(slog.DiscardHandler)})
+		m.c, err = New(ctx, o, config.Env{Logger: slog.New(slog.DiscardHandler)})
 		m.must(err)
 		defer func() { m.must(errors.Join(m.c.Failure(), m.c.Close())) }()
 		m.desk = m.c.Desk(m.c.Masters()[0])

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -69,7 +69,7 @@ func (c cell) simulate(t *testing.T, edits int) (cost cellCost) {
 		s := theatre{newWorld(dir, 1), t, ctx}
 		cities, err := wan.World().Subset(slices.Concat(c.masters, c.branches)...)
 		s.must(err)
-		s.c, err = demo.New(ctx, demo.Options{Matrix: cities, Cities: c.branches, Dir: dir, Virtual: true}, server.Env{Logger: logger()})
+		s.c, err = demo.New(ctx, demo.Options{Matrix: cities, Cities: c.branches, Dir: dir, Virtual: true}, config.Env{Logger: logger()})
 		s.must(err)
 		defer func() { s.must(s.close()) }()
 		before, waits := s.cellCost(), map[string][]time.Duration{}

@@ -17,7 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -61,7 +61,7 @@ func (w *world) start(ctx context.Context, o demo.Options, rtt time.Duration, sp
 		return err
 	}
 	o.Virtual, o.Dir = true, filepath.Join(w.dir, "cluster")
-	w.c, err = demo.New(ctx, o, server.Env{Logger: logger()})
+	w.c, err = demo.New(ctx, o, config.Env{Logger: logger()})
 	return err
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/zitadel/oidc/v3/example/server/storage"
 
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
@@ -55,13 +56,13 @@ func newNode(t *testing.T, issuer string) string {
 	t.Helper()
 	secret := filepath.Join(t.TempDir(), "client.secret")
 	must(t, os.WriteFile(secret, []byte("client secret\n"), 0o600))
-	s := server.DefaultSettings()
+	s := config.Default()
 	s.Dir = filepath.Join(t.TempDir(), "node")
-	s.Listen = server.Addresses{Sync: "127.0.0.1:0", Raft: testport.Reserve(t), HTTP: "127.0.0.1:0"}
+	s.Listen = config.Addresses{Sync: "127.0.0.1:0", Raft: testport.Reserve(t), HTTP: "127.0.0.1:0"}
 	s.Scrub.Every, s.RaftLog = 0, "memory"
 	s.EgressAllow = []string{"127.0.0.1"}
-	s.SignIn.OpenID = []server.OpenID{{Name: "test", Label: "Test", Issuer: issuer, ClientID: "tradepost", SecretFile: secret}}
-	env := server.Env{Logger: slog.New(slog.DiscardHandler)}
+	s.SignIn.OpenID = []config.OpenID{{Name: "test", Label: "Test", Issuer: issuer, ClientID: "tradepost", SecretFile: secret}}
+	env := config.Env{Logger: slog.New(slog.DiscardHandler)}
 	_, err := server.Init(t.Context(), server.InitOptions{Site: "hq", Settings: s}, env)
 	must(t, err)
 	n, err := server.Open(s, env)

@@ -23,8 +23,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/egress"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/internal/mail"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 // CodeUnanswered is the code of an order that a node has not carried out in time.
@@ -106,8 +106,8 @@ var exitCodes = map[crm.Code]int{
 	fscrypt.CodeUnsupported: ExitFailed,
 	fscrypt.CodeKey:         ExitUsage,
 
-	server.CodeMastersLive: ExitFailed,
-	server.CodeNewerHere:   ExitFailed,
+	recovery.CodeMastersLive: ExitFailed,
+	recovery.CodeNewerHere:   ExitFailed,
 
 	api.CodeNotServing:     ExitUnavailable,
 	api.CodeRestarting:     ExitUnavailable,
@@ -134,15 +134,15 @@ const (
 
 // Remedies say what to do where the message of a code cannot know.
 var Remedies = map[crm.Code]string{
-	crm.CodeNoLeader:       "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
-	api.CodeNotServing:     "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
-	crm.CodeDeleted:        "`tradepost record restore` brings it back",
-	crm.CodeStale:          "the node is behind or cut off; `tradepost status` says how far",
-	crm.CodeTimeout:        "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
-	crm.CodeUnauthorized:   "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
-	crm.CodeInternal:       "the node's log tells more",
-	server.CodeNewerHere:   "--" + GiveUpFlag + " does it all the same: " + GiveUpHelp,
-	server.CodeMastersLive: "--" + AbandonFlag + " does it all the same: " + AbandonHelp,
+	crm.CodeNoLeader:         "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
+	api.CodeNotServing:       "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
+	crm.CodeDeleted:          "`tradepost record restore` brings it back",
+	crm.CodeStale:            "the node is behind or cut off; `tradepost status` says how far",
+	crm.CodeTimeout:          "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
+	crm.CodeUnauthorized:     "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
+	crm.CodeInternal:         "the node's log tells more",
+	recovery.CodeNewerHere:   "--" + GiveUpFlag + " does it all the same: " + GiveUpHelp,
+	recovery.CodeMastersLive: "--" + AbandonFlag + " does it all the same: " + AbandonHelp,
 }
 
 // unreachable is the remedy where the node at --addr did not answer.

@@ -21,6 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 func auditCommand(c *cli.Env) *cobra.Command {
@@ -245,7 +246,7 @@ the cluster's ca.crt.`,
 		}
 		known := audit.Known{First: first}
 		if told {
-			id, err := server.ReadIdentity(dir())
+			id, err := datadir.ReadIdentity(dir())
 			if err != nil {
 				return err
 			}
@@ -374,7 +375,7 @@ about a megabyte.`,
 			return err
 		}
 		if told {
-			id, err := server.ReadIdentity(dir())
+			id, err := datadir.ReadIdentity(dir())
 			if err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func keyCommand(c *cli.Env) *cobra.Command {
@@ -116,7 +117,7 @@ The keys of records that were erased since, as far as the master's data tell, st
 destroyed. Start the master then; the others take the keys from it.`,
 		Example: `  tradepost key import tradepost-keys.age --dir /var/lib/tradepost --identity escrow.txt`,
 		Args:    cli.Want("FILE")}
-	cmd.Flags().StringVar(&dir, "dir", server.DefaultSettings().Dir, "the master's directory")
+	cmd.Flags().StringVar(&dir, "dir", config.Default().Dir, "the master's directory")
 	cmd.Flags().StringVar(&identity, "identity", "", "file that age-keygen has written")
 	if err := cmd.MarkFlagRequired("identity"); err != nil {
 		panic(err)

@@ -15,7 +15,9 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 	"github.com/tradepost-crm/tradepost/internal/backup"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 func backupCommand(c *cli.Env) *cobra.Command {
@@ -145,7 +147,7 @@ const (
 var everyNetwork = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
 func backupInventory(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
-	s := server.DefaultSettings()
+	s := config.Default()
 	if path, _ := c.Lookup("TRADEPOST_CONFIG"); cmp.Or(bf.config, path) != "" {
 		if err := s.LoadFile(cmp.Or(bf.config, path)); err != nil {
 			return nil, inv, err
@@ -178,7 +180,7 @@ func findBackup(ctx context.Context, c *cli.Env, bf *backupFlags, args []string)
 }
 
 // withUnpacked calls use while the backup lies decrypted in bf.scratch.
-func withUnpacked(ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*server.Unpacked) error) error {
+func withUnpacked(ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*recovery.Unpacked) error) error {
 	if bf.identity == "" {
 		return cli.Usage("--identity", "name the file with the private key of %s", strings.Join(m.Recipients, " or "))
 	}
@@ -187,7 +189,7 @@ func withUnpacked(ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Ta
 		return err
 	}
 	c.Note("Fetching and checking %s (%s).", m.Name, cli.Size(m.Size))
-	u, err := server.Unpack(ctx, t, m, identities, bf.scratch, server.Env{Now: c.Now})
+	u, err := recovery.Unpack(ctx, t, m, identities, bf.scratch, config.Env{Now: c.Now})
 	if err != nil {
 		return err
 	}
@@ -251,7 +253,7 @@ func backupVerify(c *cli.Env) *cobra.Command {
 			err = t.Verify(cmd.Context(), m)
 		} else {
 			g.Add("checked", "decrypted and whole: every invariant holds")
-			err = withUnpacked(cmd.Context(), c, &bf, t, m, func(*server.Unpacked) error { return nil })
+			err = withUnpacked(cmd.Context(), c, &bf, t, m, func(*recovery.Unpacked) error { return nil })
 		}
 		if err != nil {
 			return err
@@ -263,8 +265,8 @@ func backupVerify(c *cli.Env) *cobra.Command {
 
 type drillText struct {
 	backupset.Manifest
-	Territories []server.DrillRow `json:"territories"`
-	Seconds     float64           `json:"seconds"`
+	Territories []recovery.DrillRow `json:"territories"`
+	Seconds     float64             `json:"seconds"`
 }
 
 func backupDrill(c *cli.Env) *cobra.Command {
@@ -289,8 +291,8 @@ passed is recorded in the target, where the masters find it for their metrics.`,
 		if err != nil {
 			return err
 		}
-		return withUnpacked(ctx, c, &bf, t, m, func(u *server.Unpacked) error {
-			rows, err := u.Drill(ctx, server.Env{Now: c.Now})
+		return withUnpacked(ctx, c, &bf, t, m, func(u *recovery.Unpacked) error {
+			rows, err := u.Drill(ctx, config.Env{Now: c.Now})
 			if err != nil {
 				return err
 			}
@@ -339,8 +341,8 @@ backup; it must then be reached at an address that one of the masters had.
 		if err != nil {
 			return err
 		}
-		return withUnpacked(cmd.Context(), c, &bf, t, m, func(u *server.Unpacked) error {
-			if server.Exists(s.Dir) {
+		return withUnpacked(cmd.Context(), c, &bf, t, m, func(u *recovery.Unpacked) error {
+			if datadir.Exists(s.Dir) {
 				return restoreInPlace(c, cmd, &rf, s, u.Snapshot)
 			}
 			// A refusal must not leave the identity of a living master where it could be run.

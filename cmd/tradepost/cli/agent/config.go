@@ -10,7 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func configCommand(c *cli.Env) *cobra.Command {
@@ -99,11 +99,11 @@ func settingCell(v any) string {
 }
 
 // tracedSettings is settings with the origin of each, also of the one that an error is about.
-func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s server.Settings, traced []SettingText, err error) {
+func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s config.Settings, traced []SettingText, err error) {
 	var lines map[string]int
 	file := configFile(c, sf)
 	if file != "" {
-		if lines, err = server.SettingLines(file); err != nil {
+		if lines, err = config.SettingLines(file); err != nil {
 			return s, nil, err
 		}
 	}
@@ -127,7 +127,7 @@ func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s serv
 }
 
 // flagsOf returns name and help of the flags, by pointers to the fields of s that they set.
-func flagsOf(s *server.Settings) map[any]settingFlag {
+func flagsOf(s *config.Settings) map[any]settingFlag {
 	out := map[any]settingFlag{}
 	for _, f := range settingFlags {
 		out[f.of(s)] = f
@@ -144,7 +144,7 @@ func configSchema(c *cli.Env) *cobra.Command {
 		Example: `  tradepost config schema > tradepost.schema.json`,
 		Args:    cli.Want(),
 		RunE: func(*cobra.Command, []string) error {
-			var s server.Settings
+			var s config.Settings
 			flagged, descriptions := flagsOf(&s), map[string]string{}
 			for _, x := range s.List() {
 				descriptions[x.Key] = flagged[x.Field].help
@@ -152,7 +152,7 @@ func configSchema(c *cli.Env) *cobra.Command {
 			if c.Form == cli.FormTable {
 				c.Form = cli.FormJSON
 			}
-			return c.Print(server.SettingsSchema(descriptions), nil)
+			return c.Print(config.Schema(descriptions), nil)
 		},
 	}
 }

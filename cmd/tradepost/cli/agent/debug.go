@@ -13,6 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/server/preflight"
@@ -91,7 +92,7 @@ func writeBundle(ctx context.Context, c *cli.Env, name string, sources []debugbu
 }
 
 // machineSources and nodeSources are the allow-list. Messages of errors are not on it: they may quote a record.
-func machineSources(c *cli.Env, s server.Settings) []debugbundle.Source {
+func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {
 	return []debugbundle.Source{
 		debugbundle.Document("machine/version.json", "version go platform", func(context.Context) (cli.VersionText, error) { return cli.BuildInfo(c), nil }),
 		debugbundle.Document("machine/settings.json", "dir listen.* advertise.* masters preset raft_log city country log_level log_format *.every sign_in.idle sign_in.most", func(context.Context) (map[string]any, error) {

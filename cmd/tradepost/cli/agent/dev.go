@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
 )
 
@@ -44,7 +44,7 @@ the story held.`,
 	f.IntVar(&o.HTTPPort, "http-port", 8400, "HTTP port of the first node, the others count on; 0: any free ports, as with --story")
 	f.Uint64Var(&o.Seed, "seed", 1, "seed of the sample data")
 	traces := f.String("traces", "", "send a trace of every edit to this OTLP/HTTP collector, as http://127.0.0.1:4318")
-	o.Configure = func(s *server.Settings) { s.Traces = server.Traces{Endpoint: *traces, Sample: 1} }
+	o.Configure = func(s *config.Settings) { s.Traces = config.Traces{Endpoint: *traces, Sample: 1} }
 	f.StringVar(&level, "log-level", "off", "logs of the nodes on standard error: off, debug, info, warn or error")
 	cli.Complete(cmd, "wan", "world")
 	cli.Complete(cmd, "log-level", "off", "debug", "info", "warn", "error")
@@ -67,7 +67,7 @@ the story held.`,
 		}
 		stopping := context.AfterFunc(cmd.Context(), func() { c.Note("Stopping; Ctrl-C once more ends it at once") })
 		defer stopping()
-		return demo.Run(cmd.Context(), o, server.Env{Now: c.Now, Version: c.Version, Logger: log}, c.Stdout)
+		return demo.Run(cmd.Context(), o, config.Env{Now: c.Now, Version: c.Version, Logger: log}, c.Stdout)
 	}
 	return cmd
 }

@@ -20,6 +20,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
@@ -47,7 +49,7 @@ is changed. The exit code is 1 if a node would not work here.`,
 		if !slices.Contains([]string{"", "master", "replica"}, *role) {
 			return cli.Usage("--role", "%q is not master or replica", *role)
 		}
-		if id, err := server.ReadIdentity(s.Dir); err == nil && *role == "" {
+		if id, err := datadir.ReadIdentity(s.Dir); err == nil && *role == "" {
 			*role = string(id.Role)
 		}
 		m := machine(c, s)
@@ -64,9 +66,9 @@ is changed. The exit code is 1 if a node would not work here.`,
 const unfitHere = "a node does not work here"
 
 // machine is what is looked at for a node of these settings, which need not have been made yet.
-func machine(c *cli.Env, s server.Settings) preflight.Machine {
+func machine(c *cli.Env, s config.Settings) preflight.Machine {
 	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: new(net.Dialer).DialContext}
-	if id, err := server.ReadIdentity(s.Dir); err == nil {
+	if id, err := datadir.ReadIdentity(s.Dir); err == nil {
 		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == cmp.Or(s.Advertise.Sync, s.Listen.Sync) })
 		m.Certificates = []string{filepath.Join(s.Dir, "ca.crt"), filepath.Join(s.Dir, "node.crt")}
 	}
@@ -77,7 +79,7 @@ func machine(c *cli.Env, s server.Settings) preflight.Machine {
 }
 
 // portsOf returns where a node listens.
-func portsOf(s server.Settings, master bool) (tcp, udp []string) {
+func portsOf(s config.Settings, master bool) (tcp, udp []string) {
 	tcp = []string{s.Listen.HTTP}
 	if master || s.Relay {
 		tcp = append(tcp, s.Listen.Sync)
@@ -92,7 +94,7 @@ func portsOf(s server.Settings, master bool) (tcp, udp []string) {
 }
 
 // localClient is client with address and token of the node of these settings, where no others are named.
-func localClient(c *cli.Env, cmd *cobra.Command, s server.Settings) (*client.Client, error) {
+func localClient(c *cli.Env, cmd *cobra.Command, s config.Settings) (*client.Client, error) {
 	if _, err := server.ReadAdminToken(s.Dir); err == nil && c.TokenFile == "" {
 		c.TokenFile = filepath.Join(s.Dir, "admin.token")
 	}

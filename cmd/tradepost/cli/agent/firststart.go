@@ -8,6 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // firstStartFlags let serve make its node, for containers: they have one command line and no shell.
@@ -23,8 +25,8 @@ func (ff *firstStartFlags) register(cmd *cobra.Command) {
 }
 
 // firstStart makes the node if there is none and the flags say how.
-func firstStart(ctx context.Context, c *cli.Env, ff firstStartFlags, s server.Settings, env server.Env) error {
-	if err := joinRole(ff.role); err != nil || server.Exists(s.Dir) || ff.site+ff.joinFile == "" {
+func firstStart(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Settings, env config.Env) error {
+	if err := joinRole(ff.role); err != nil || datadir.Exists(s.Dir) || ff.site+ff.joinFile == "" {
 		return err
 	}
 	if ff.site != "" {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 type identityText struct {
@@ -20,7 +22,7 @@ type identityText struct {
 	Dir           string   `json:"dir"`
 }
 
-func printIdentity(c *cli.Env, id server.Identity, dir string) error {
+func printIdentity(c *cli.Env, id datadir.Identity, dir string) error {
 	t := identityText{cli.SchemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir}
 	return c.Print(t, func(w io.Writer) {
 		fmt.Fprintf(w, "%s %d at %s of cluster %s, in %s\n", t.Role, t.Node, t.Site, t.Cluster, t.Dir)
@@ -50,7 +52,7 @@ starts when the directory is first run with tradepost serve.`,
 		if o.Settings, err = settings(c, &sf, cmd.Flags()); err != nil {
 			return err
 		}
-		id, err := server.Init(cmd.Context(), o, server.Env{Now: c.Now})
+		id, err := server.Init(cmd.Context(), o, config.Env{Now: c.Now})
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 // maxJoinFile bounds what is read as a join string, in bytes.
@@ -45,7 +46,7 @@ the replicas near it, and becomes a voter only when node promote says so.`,
 		}
 		ctx, cancel := cli.Deadline(cmd.Context(), c)
 		defer cancel()
-		id, err := server.Join(ctx, s, auth.Role(role), text, server.Env{Now: c.Now, Logger: logger(c, s)})
+		id, err := server.Join(ctx, s, auth.Role(role), text, config.Env{Now: c.Now, Logger: logger(c, s)})
 		if err != nil {
 			return err
 		}

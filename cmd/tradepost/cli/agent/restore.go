@@ -9,13 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
 type restoredText struct {
 	SchemaVersion int    `json:"schema_version"`
 	Dir           string `json:"dir"`
-	server.Restored
+	datadir.Restored
 }
 
 const restoreHelp = `All masters must be stopped: while one answers nothing is done, nor where this one
@@ -61,7 +63,7 @@ func snapshotRestore(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func restoreInPlace(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s server.Settings, snapshot string) error {
+func restoreInPlace(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string) error {
 	if err := mayRestore(cmd.Context(), c, rf, s, snapshot, s.Dir); err != nil {
 		return err
 	}
@@ -70,22 +72,22 @@ func restoreInPlace(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s server.S
 
 // mayRestore asks the other masters, the data in s.Dir and the user whether anything speaks against
 // restoring that master into a directory.
-func mayRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s server.Settings, snapshot, into string) error {
+func mayRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Settings, snapshot, into string) error {
 	if !rf.abandon {
-		if err := server.Alone(ctx, s, snapshot, server.Env{Now: c.Now}); err != nil {
+		if err := recovery.Alone(ctx, s, snapshot, config.Env{Now: c.Now}); err != nil {
 			return err
 		}
 	}
 	if !rf.giveUp {
-		if err := server.NoNewer(s, snapshot); err != nil {
+		if err := recovery.NoNewer(s, snapshot); err != nil {
 			return err
 		}
 	}
 	return c.Confirm("make the master in " + into + " the only one, with what the snapshot holds")
 }
 
-func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s server.Settings, snapshot string) error {
-	done, err := server.Restore(cmd.Context(), s, snapshot, server.Env{Now: c.Now})
+func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string) error {
+	done, err := recovery.Restore(cmd.Context(), s, snapshot, config.Env{Now: c.Now})
 	if err != nil {
 		return err
 	}
@@ -130,11 +132,11 @@ instead. See docs/restore.md.`,
 			return err
 		}
 		if !abandon {
-			if err := server.Alone(cmd.Context(), s, "", server.Env{Now: c.Now}); err != nil {
+			if err := recovery.Alone(cmd.Context(), s, "", config.Env{Now: c.Now}); err != nil {
 				return err
 			}
 		}
-		done, err := server.Promote(cmd.Context(), s, server.Env{Now: c.Now})
+		done, err := recovery.Promote(cmd.Context(), s, config.Env{Now: c.Now})
 		if err != nil {
 			return err
 		}
@@ -143,7 +145,7 @@ instead. See docs/restore.md.`,
 	return cmd
 }
 
-func printRestored(c *cli.Env, dir string, done server.Restored, next string) error {
+func printRestored(c *cli.Env, dir string, done datadir.Restored, next string) error {
 	c.Note("Next: %s", next)
 	return c.Print(restoredText{cli.SchemaVersion, dir, done}, func(w io.Writer) {
 		g := cli.Columns("what", "state")
@@ -164,7 +166,7 @@ func printRestored(c *cli.Env, dir string, done server.Restored, next string) er
 	})
 }
 
-func removedText(done server.Restored) string {
+func removedText(done datadir.Restored) string {
 	if len(done.Removed) == 0 {
 		return ""
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // afterNode returns how the node of this process has ended, unless it is to restart.
@@ -47,7 +49,7 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 			return err
 		}
 		if *dry {
-			_, err := server.ReadIdentity(s.Dir)
+			_, err := datadir.ReadIdentity(s.Dir)
 			return cmp.Or(s.CheckStart(), err)
 		}
 		env := nodeEnv(c, s)
@@ -71,9 +73,9 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 }
 
 // nodeEnv is the world of a node in this process.
-func nodeEnv(c *cli.Env, s server.Settings) server.Env {
+func nodeEnv(c *cli.Env, s config.Settings) config.Env {
 	log := logger(c, s)
-	return server.Env{Now: c.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
+	return config.Env{Now: c.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
 		log.Error("the node cannot go on", "error", err)
 		c.Exit(cli.ExitFailed)
 	}}

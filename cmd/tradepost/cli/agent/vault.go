@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func vaultCommand(c *cli.Env) *cobra.Command {
@@ -21,7 +22,7 @@ func vaultCommand(c *cli.Env) *cobra.Command {
 }
 
 // ofDir returns a command about the node in a directory of this machine.
-func ofDir(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, s server.Settings) error) *cobra.Command {
+func ofDir(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, s config.Settings) error) *cobra.Command {
 	var sf settingsFlags
 	sf.registerPlace(cmd)
 	cmd.Args = cli.Want()
@@ -46,7 +47,7 @@ is lost: do it again. A master has to answer.
 The file system has to be able to encrypt, as ext4 is with its feature encrypt.
 Masters have no vault: encrypt the whole disk there.`,
 		Example: `  tradepost vault make --dir /var/lib/tradepost`,
-	}, func(cmd *cobra.Command, s server.Settings) error {
+	}, func(cmd *cobra.Command, s config.Settings) error {
 		if err := server.MakeVault(cmd.Context(), s, nodeEnv(c, s)); err != nil {
 			return err
 		}
@@ -65,7 +66,7 @@ or a pipe. tradepost serve, if it waits, goes on at once.
 When the line is back the vault gets another lock, which this recovery key does not open.
 Run it as the user who runs the node.`,
 		Example: `  tradepost vault open --dir /var/lib/tradepost`,
-	}, func(cmd *cobra.Command, s server.Settings) error {
+	}, func(cmd *cobra.Command, s config.Settings) error {
 		n, lock, err := server.VaultLock(s.Dir)
 		if err != nil {
 			return err
@@ -111,7 +112,7 @@ func vaultShut(c *cli.Env) *cobra.Command {
 		Long: `Take the key of a node's vault out of this machine's memory. A node does so itself when
 it stops; this is for after tradepost vault open, or when the node was killed.`,
 		Example: `  tradepost vault shut --dir /var/lib/tradepost`,
-	}, func(_ *cobra.Command, s server.Settings) error {
+	}, func(_ *cobra.Command, s config.Settings) error {
 		if err := server.ShutVault(s.Dir); err != nil {
 			return err
 		}

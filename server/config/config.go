@@ -1,7 +1,8 @@
-package server
+package config
 
 import (
 	"cmp"
+	"crypto/tls"
 	"fmt"
 	"iter"
 	"net"
@@ -74,11 +75,11 @@ func keysOf(v reflect.Value) iter.Seq2[string, reflect.Value] {
 func SettingLines(path string) (map[string]int, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return nil, badSetting(path, "the file cannot be read: %v", err)
+		return nil, Invalid(path, "the file cannot be read: %v", err)
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(b, &doc); err != nil {
-		return nil, badSetting(path, "%s", yamlReason(err))
+		return nil, Invalid(path, "%s", yamlReason(err))
 	}
 	lines := map[string]int{}
 	var walk func(prefix string, n *yaml.Node)
@@ -102,14 +103,6 @@ const maxDepth = 4
 // choices are the values of the settings that have few.
 var choices = map[string][]string{
 	"preset": {"region", "wide"}, "raft_log": {"wal", "bbolt"}, "log_level": {"debug", "info", "warn", "error"}, "log_format": {"text", "json"},
-}
-
-// SettingsSchema returns the JSON Schema, draft 2020-12, of a file of settings: keys, types, choices and defaults,
-// with the descriptions that are given by key. Bounds are for [Settings.Validate].
-func SettingsSchema(descriptions map[string]string) map[string]any {
-	schema := schemaOf("", reflect.ValueOf(DefaultSettings()), descriptions)
-	schema["$schema"], schema["title"] = "https://json-schema.org/draft/2020-12/schema", "Settings of a Tradepost node"
-	return schema
 }
 
 func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[string]any {
@@ -147,21 +140,21 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 	return s
 }
 
-// CheckStart returns the error, of code invalid, for which [Open] would refuse valid settings on this machine: a file
+// CheckStart returns the error, of code invalid, for which server.Open would refuse valid settings on this machine: a file
 // that they name, the address of gossip, the kind of the Raft log. It changes nothing, and the node may run meanwhile.
 func (s *Settings) CheckStart() error {
 	if s.WebCert != "" {
-		if err := (&webCert{cert: s.WebCert, key: s.WebKey}).load(); err != nil {
-			return badSetting("web_cert", "%v", err)
+		if _, err := tls.LoadX509KeyPair(s.WebCert, s.WebKey); err != nil {
+			return Invalid("web_cert", "%s and %s: %v", s.WebCert, s.WebKey, err)
 		}
 	}
 	for _, p := range s.SignIn.OpenID {
-		if _, err := openIDSecret(p.Name, p.SecretFile); err != nil {
+		if _, err := OpenIDSecret(p.Name, p.SecretFile); err != nil {
 			return err
 		}
 	}
-	_, err := s.Traces.authorization()
-	return cmp.Or(err, s.checkGossip(), s.sameRaftLog())
+	_, err := s.Traces.Authorization()
+	return cmp.Or(err, s.checkGossip(), s.CheckRaftLog())
 }
 
 // checkGossip is no part of Validate, because simulated networks have addresses of their own.
@@ -178,5 +171,28 @@ func (s *Settings) checkGossip() error {
 	if reachable {
 		return nil
 	}
-	return badSetting("advertise.gossip", "others cannot gossip with %q: name the IP address and port at which they reach this node", advertised(s.Advertise.Gossip, s.Listen.Gossip))
+	return Invalid("advertise.gossip", "others cannot gossip with %q: name the IP address and port at which they reach this node", Advertised(s.Advertise.Gossip, s.Listen.Gossip))
+}
+
+// Schema returns the JSON Schema, draft 2020-12, of a file of settings: keys, types, choices and defaults,
+// with the descriptions that are given by key. Bounds are for [Settings.Validate].
+func Schema(descriptions map[string]string) map[string]any {
+	schema := schemaOf("", reflect.ValueOf(Default()), descriptions)
+	schema["$schema"], schema["title"] = "https://json-schema.org/draft/2020-12/schema", "Settings of a Tradepost node"
+	return schema
+}
+
+// raftLogFiles are the files by which the kinds of Raft log are known.
+var raftLogFiles = map[string]string{"wal": "wal-meta.db", "bbolt": "log.db"}
+
+// CheckRaftLog refuses to begin a second Raft log beside the one of another kind
+// that is there: the master would forget how it voted and what it had agreed to.
+func (s *Settings) CheckRaftLog() error {
+	for kind, name := range raftLogFiles {
+		path := s.Path("raft", name)
+		if _, err := os.Stat(path); err == nil && kind != s.RaftLog {
+			return Invalid("raft_log", "%q, but %s is a log of kind %s; a master keeps the kind it began with: say --raft-log %s, or remove the master and join it anew", s.RaftLog, path, kind, kind)
+		}
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -18,9 +20,9 @@ const CodeNewerHere crm.Code = "newer_here"
 // backup at from ends. Else they would be given up, though [Promote] keeps them, or
 // they are those of a cluster that was restored from the backup already: the error
 // is of code newer_here. What cannot be read is no reason.
-func NoNewer(s Settings, from string) error {
-	path := s.path("master.db")
-	if missing(path) || exists(s.path("distrusted")) || exists(s.path(madeDir)) {
+func NoNewer(s config.Settings, from string) error {
+	path := s.Path("master.db")
+	if datadir.Missing(path) || datadir.PathExists(s.Path("distrusted")) || datadir.PathExists(s.Path(datadir.MadeDir)) {
 		return nil
 	}
 	b, err := master.ReadBackup(from)

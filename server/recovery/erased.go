@@ -1,32 +1,18 @@
-package server
+package recovery
 
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"net"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
-
-// Every node keeps a list of the persons who were erased, beside its records: a backup from before
-// has them still, and a restore erases them again. A line is "entity:id" and tells nobody's name.
-
-const erasedName = "erased"
-
-func readErased(s Settings) ([]string, error) {
-	b, err := os.ReadFile(s.path(erasedName))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	return strings.Fields(string(b)), nil
-}
 
 // againTime bounds how long a master alone takes to begin.
 const againTime = time.Minute
@@ -34,8 +20,8 @@ const againTime = time.Minute
 // eraseAgain erases those on the list of the node in s.Dir from the restored files in dir, and
 // returns how many were there. A master that nobody can reach decides it, so that nobody is served
 // what was erased.
-func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env Env) (again int, err error) {
-	persons, err := readErased(s)
+func eraseAgain(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env) (again int, err error) {
+	persons, err := datadir.ReadErased(s)
 	if err != nil || len(persons) == 0 {
 		return 0, err
 	}
@@ -49,8 +35,8 @@ func eraseAgain(ctx context.Context, s Settings, id Identity, dir string, env En
 
 // isolated runs the restored files in dir as the master of s.Dir, without any network, and calls use
 // once it leads.
-func isolated(ctx context.Context, s Settings, id Identity, dir string, env Env, use func(*master.Master) error) (err error) {
-	ca, cert, err := credentials(s, id, env)
+func isolated(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env, use func(*master.Master) error) (err error) {
+	ca, cert, err := datadir.LoadCredentials(s, id, env)
 	if err != nil {
 		return err
 	}
@@ -58,7 +44,7 @@ func isolated(ctx context.Context, s Settings, id Identity, dir string, env Env,
 	defer cancel()
 	m, err := master.Open(master.Config{
 		Dir: dir, Node: cert, CA: ca, LogStore: s.RaftLog,
-		SyncAddress: advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: advertised(s.Advertise.Raft, s.Listen.Raft),
+		SyncAddress: config.Advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: config.Advertised(s.Advertise.Raft, s.Listen.Raft),
 		Listen: func(string) (net.Listener, error) { return &deaf{closed: make(chan struct{})}, nil },
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },
 		Now:    env.Now, Rand: env.Rand, // it logs nothing: what goes wrong is returned

@@ -1,4 +1,4 @@
-package server
+package config
 
 import (
 	"bytes"
@@ -76,9 +76,8 @@ type Addresses struct {
 	Gossip string `yaml:"gossip"` // discovery, UDP and TCP
 }
 
-// DefaultSettings are the values used where neither file, environment nor flag
-// says otherwise.
-func DefaultSettings() Settings {
+// Default returns the settings that apply where no file, environment variable or flag says otherwise.
+func Default() Settings {
 	return Settings{
 		Dir: "tradepost-data", Preset: "region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
@@ -87,7 +86,8 @@ func DefaultSettings() Settings {
 	}
 }
 
-func badSetting(item, format string, args ...any) error {
+// Invalid returns an error of code invalid for the setting named item.
+func Invalid(item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
@@ -96,15 +96,15 @@ func badSetting(item, format string, args ...any) error {
 func (s *Settings) LoadFile(path string) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return badSetting(path, "the file cannot be read: %v", err)
+		return Invalid(path, "the file cannot be read: %v", err)
 	}
 	d := yaml.NewDecoder(bytes.NewReader(b))
 	d.KnownFields(true)
 	if err := d.Decode(s); err != nil && !errors.Is(err, io.EOF) {
-		return badSetting(path, "%s", yamlReason(err))
+		return Invalid(path, "%s", yamlReason(err))
 	}
 	if err := d.Decode(new(Settings)); !errors.Is(err, io.EOF) {
-		return badSetting(path, "the file holds more than one document")
+		return Invalid(path, "the file holds more than one document")
 	}
 	return nil
 }
@@ -160,45 +160,45 @@ const (
 // Validate checks what does not depend on the node's role.
 func (s *Settings) Validate() error {
 	if s.Dir == "" {
-		return badSetting("dir", "name a directory for the node's data")
+		return Invalid("dir", "name a directory for the node's data")
 	}
 	if !slices.Contains([]string{"region", "wide"}, s.Preset) {
-		return badSetting("preset", "%q is not region or wide", s.Preset)
+		return Invalid("preset", "%q is not region or wide", s.Preset)
 	}
 	if !slices.Contains([]string{"wal", "bbolt", "memory"}, s.RaftLog) {
-		return badSetting("raft_log", "%q is not wal or bbolt", s.RaftLog)
+		return Invalid("raft_log", "%q is not wal or bbolt", s.RaftLog)
 	}
 	if !slices.Contains([]string{"debug", "info", "warn", "error"}, s.LogLevel) {
-		return badSetting("log_level", "%q is not debug, info, warn or error", s.LogLevel)
+		return Invalid("log_level", "%q is not debug, info, warn or error", s.LogLevel)
 	}
 	if !slices.Contains([]string{"text", "json"}, s.LogFormat) {
-		return badSetting("log_format", "%q is not text or json", s.LogFormat)
+		return Invalid("log_format", "%q is not text or json", s.LogFormat)
 	}
 	if err := s.WAN.Validate(); err != nil {
-		return badSetting("wan", "%v", err)
+		return Invalid("wan", "%v", err)
 	}
 	if s.AuditMB < 0 || s.AuditMB > 0 && s.AuditMB < minAuditMB {
-		return badSetting("audit_mb", "%d is not %d or more, or 0 to keep all", s.AuditMB, minAuditMB)
+		return Invalid("audit_mb", "%d is not %d or more, or 0 to keep all", s.AuditMB, minAuditMB)
 	}
 	if w := s.Watch; min(w.Records, w.Exports, w.Connectors) < 0 {
-		return badSetting("watch", "a quota is a number of records an hour, or 0 for no watch")
+		return Invalid("watch", "a quota is a number of records an hour, or 0 for no watch")
 	}
 	if s.Load < 0 || s.Load > 0 && s.Load < minLoad || s.Load > maxLoad {
-		return badSetting("load", "%d is not from %d to %d records a second, or 0 for no limit", s.Load, minLoad, maxLoad)
+		return Invalid("load", "%d is not from %d to %d records a second, or 0 for no limit", s.Load, minLoad, maxLoad)
 	}
 	if s.FileMB < 1 || s.FileMB > maxFileMB {
-		return badSetting("file_mb", "%d is not from 1 to %d: every node that holds the record keeps the file, and a slow line carries 1 MB in a minute", s.FileMB, maxFileMB)
+		return Invalid("file_mb", "%d is not from 1 to %d: every node that holds the record keeps the file, and a slow line carries 1 MB in a minute", s.FileMB, maxFileMB)
 	}
 	if s.Scrub.Every < 0 || s.Scrub.Every > 0 && s.Scrub.Every < time.Minute {
-		return badSetting("scrub.every", "%v is not 1m or more, or 0s for no scrub", s.Scrub.Every)
+		return Invalid("scrub.every", "%v is not 1m or more, or 0s for no scrub", s.Scrub.Every)
 	}
 	if s.Scrub.Every > 0 && s.Scrub.MBPerSecond < 1 {
-		return badSetting("scrub.mb_per_second", "%d is not 1 or more", s.Scrub.MBPerSecond)
+		return Invalid("scrub.mb_per_second", "%d is not 1 or more", s.Scrub.MBPerSecond)
 	}
 	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "web_proxies": s.WebProxies} {
 		for _, text := range list {
 			if _, err := access.ParseRange(text); err != nil {
-				return badSetting(item, "%q is no address, and no network such as 10.2.0.0/16", text)
+				return Invalid(item, "%q is no address, and no network such as 10.2.0.0/16", text)
 			}
 		}
 	}
@@ -213,20 +213,20 @@ func (s *Settings) Validate() error {
 // validateWeb refuses to send people's tokens and customers' data over a network in clear.
 func (s *Settings) validateWeb() error {
 	if (s.WebCert == "") != (s.WebKey == "") {
-		return badSetting("web_cert", "web_cert and web_key go together: name both files, or none")
+		return Invalid("web_cert", "web_cert and web_key go together: name both files, or none")
 	}
 	host, _, _ := net.SplitHostPort(s.Listen.HTTP)
 	ip, err := netip.ParseAddr(host)
 	if s.WebCert != "" || s.WebProxy || host == "localhost" || err == nil && ip.IsLoopback() {
 		return nil
 	}
-	return badSetting("listen.http", "%s can be reached from other machines, and what is served there is read by anybody on the way: name a certificate with --web-cert and --web-key, "+
+	return Invalid("listen.http", "%s can be reached from other machines, and what is served there is read by anybody on the way: name a certificate with --web-cert and --web-key, "+
 		"say --web-proxy if a proxy in front has TLS, or listen at 127.0.0.1", s.Listen.HTTP)
 }
 
 func (s *Settings) validateAddresses() error {
 	if s.Listen.HTTP == "" {
-		return badSetting("listen.http", "every node serves HTTP: give an address such as 127.0.0.1:8400")
+		return Invalid("listen.http", "every node serves HTTP: give an address such as 127.0.0.1:8400")
 	}
 	for name, a := range map[string]string{
 		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip,
@@ -237,25 +237,25 @@ func (s *Settings) validateAddresses() error {
 			continue
 		}
 		if err != nil {
-			return badSetting(name, "%q is not host:port: %v", a, err)
+			return Invalid(name, "%q is not host:port: %v", a, err)
 		}
 		if _, err := net.LookupPort("tcp", port); err != nil {
-			return badSetting(name, "%q has no port from 0 to 65535", a)
+			return Invalid(name, "%q has no port from 0 to 65535", a)
 		}
 	}
 	return nil
 }
 
-// advertised returns the address others use, given what is listened on.
-func advertised(advertise, listen string) string {
+// Advertised returns the address others use, given what is listened on.
+func Advertised(advertise, listen string) string {
 	if advertise != "" {
 		return advertise
 	}
 	return listen
 }
 
-// ranges returns networks that were validated.
-func ranges(texts []string) (out []netip.Prefix) {
+// Prefixes returns networks that were validated.
+func Prefixes(texts []string) (out []netip.Prefix) {
 	for _, text := range texts {
 		p, err := access.ParseRange(text)
 		if err != nil {
@@ -266,11 +266,19 @@ func ranges(texts []string) (out []netip.Prefix) {
 	return out
 }
 
-// data is the path of what is not about the node itself, but about those whom it serves.
-func (s *Settings) data(parts ...string) string {
+// DataPath is the path of what is not about the node itself, but about those whom it serves.
+func (s *Settings) DataPath(parts ...string) string {
 	return filepath.Join(append([]string{fscrypt.Within(s.Dir)}, parts...)...)
 }
 
-func (s *Settings) path(parts ...string) string {
+// Path joins parts to the data directory.
+func (s *Settings) Path(parts ...string) string {
 	return filepath.Join(append([]string{s.Dir}, parts...)...)
+}
+
+func (s *Settings) validateBackup() error {
+	if err := s.Backup.Validate(); err != nil {
+		return Invalid("backup", "%v", err)
+	}
+	return nil
 }

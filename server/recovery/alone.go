@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -20,32 +22,32 @@ import (
 // behind.
 const CodeMastersLive crm.Code = "masters_live"
 
-// answerIn bounds the question to all masters together.
-const answerIn = 3 * time.Second
+// AnswerTimeout bounds the question to all masters together.
+const AnswerTimeout = 3 * time.Second
 
 // Alone returns nil if no master answers at any address that the master in s.Dir
 // knows: from its settings, from joining, and from its data and the backup at from,
 // where these can be read; from may be "". Else there would be two clusters if this
 // one began anew. The error, of code masters_live, names who answered.
-func Alone(ctx context.Context, s Settings, from string, env Env) error {
-	env = env.real()
-	id, err := ReadIdentity(s.Dir)
+func Alone(ctx context.Context, s config.Settings, from string, env config.Env) error {
+	env = env.WithDefaults()
+	id, err := datadir.ReadIdentity(s.Dir)
 	if err != nil || id.Role != auth.RoleMaster { // which has nothing to restore, as Restore says
 		return err
 	}
-	ca, cert, err := credentials(s, id, env)
+	ca, cert, err := datadir.LoadCredentials(s, id, env)
 	if err != nil {
 		return err
 	}
 	at := slices.Concat(s.Masters, id.Masters)
-	for _, path := range []string{s.path("master.db"), s.path(madeDir, "master.db"), from} {
+	for _, path := range []string{s.Path("master.db"), s.Path(datadir.MadeDir, "master.db"), from} {
 		at = append(at, mastersIn(path)...)
 	}
 	slices.Sort(at)
 	at = slices.Compact(at)
 	living := make([]string, len(at))
 	call := auth.ClientTLS(cert, ca.Cert, env.Now, auth.ExpectMaster, auth.ALPNSync)
-	ctx, cancel := context.WithTimeout(ctx, answerIn)
+	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
 	for i, addr := range at {
@@ -67,7 +69,7 @@ func Alone(ctx context.Context, s Settings, from string, env Env) error {
 // mastersIn returns the sync addresses of the masters that a database lists, none if
 // it cannot be read: whoever restores it says why.
 func mastersIn(path string) (out []string) {
-	if missing(path) {
+	if datadir.Missing(path) {
 		return nil
 	}
 	db, err := store.Open(path, store.Options{ReadOnly: true})
@@ -89,7 +91,7 @@ func mastersIn(path string) (out []string) {
 }
 
 // whoAnswers calls an address and returns which node of the cluster takes the call.
-func whoAnswers(ctx context.Context, addr string, call *tls.Config, env Env) (auth.Identity, error) {
+func whoAnswers(ctx context.Context, addr string, call *tls.Config, env config.Env) (auth.Identity, error) {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
 		return auth.Identity{}, err

@@ -1,4 +1,4 @@
-package server
+package config
 
 import (
 	"context"
@@ -32,8 +32,8 @@ type Env struct {
 	Restartable func(context.Context) error
 }
 
-// real fills what is not given.
-func (e Env) real() Env {
+// WithDefaults replaces zero fields by the real clock, randomness, network and logger.
+func (e Env) WithDefaults() Env {
 	if e.Now == nil {
 		e.Now = time.Now
 	}

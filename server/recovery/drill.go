@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"context"
@@ -15,6 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -31,15 +33,15 @@ type DrillRow struct {
 // Drill restores the backup into a scratch cluster of one master, has that elect itself and decide an
 // edit, and compares every territory. The master has no port and calls nobody: a branch that met it
 // would follow it. Errors are those of [Restore], and of code corrupt if a digest differs.
-func (u *Unpacked) Drill(ctx context.Context, env Env) (rows []DrillRow, err error) {
-	env = env.real()
-	s := DefaultSettings()
+func (u *Unpacked) Drill(ctx context.Context, env config.Env) (rows []DrillRow, err error) {
+	env = env.WithDefaults()
+	s := config.Default()
 	s.Dir = u.Dir
-	id, err := ReadIdentity(s.Dir)
+	id, err := datadir.ReadIdentity(s.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := remove(s.path(erasedName)); err != nil { // erasing again may change records, and nobody is served here
+	if err := datadir.Remove(s.Path(datadir.ErasedFile)); err != nil { // erasing again may change records, and nobody is served here
 		return nil, err
 	}
 	if _, err := Restore(ctx, s, u.Snapshot, env); err != nil {
@@ -50,7 +52,7 @@ func (u *Unpacked) Drill(ctx context.Context, env Env) (rows []DrillRow, err err
 			return fmt.Errorf("drill: the restored master decides no edit: %w", err)
 		}
 		_, err := m.Read(ctx, crm.Demand{Level: crm.Leader}, func(r *store.Reader) (err error) {
-			rows, err = compareWith(u.Snapshot, r)
+			rows, err = CompareSnapshot(u.Snapshot, r)
 			return err
 		})
 		return err
@@ -58,8 +60,8 @@ func (u *Unpacked) Drill(ctx context.Context, env Env) (rows []DrillRow, err err
 	return rows, err
 }
 
-// compareWith compares the records of a snapshot file with those of a reader.
-func compareWith(snapshot string, r *store.Reader) (rows []DrillRow, err error) {
+// CompareSnapshot compares the records of a snapshot file with those of a reader.
+func CompareSnapshot(snapshot string, r *store.Reader) (rows []DrillRow, err error) {
 	want, err := digestsIn(snapshot)
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
-package server
+package datadir
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +11,34 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
 )
+
+// IdentityFiles, with node.json, make a directory that of a master whom the branches trust. The keys
+// of sealed fields are not among them: an erasure destroys keys, and could not in old backups.
+var IdentityFiles = []string{"ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token", ErasedFile}
+
+// CopyIdentity keeps a list of erased persons that is there already: it is the newer one.
+func CopyIdentity(from, to string) error {
+	id, err := ReadIdentity(from)
+	if err != nil {
+		return err
+	}
+	for _, name := range IdentityFiles {
+		b, err := os.ReadFile(filepath.Join(from, name))
+		if errors.Is(err, fs.ErrNotExist) || name == ErasedFile && PathExists(filepath.Join(to, name)) {
+			continue
+		}
+		if err == nil {
+			err = atomicfile.Write(filepath.Join(to, name), b, 0o600)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	id.Bootstrap = false // else the copy would begin an empty cluster
+	return WriteIdentity(to, id)
+}
 
 // identityFormat is the version of node.json.
 const identityFormat = 1
@@ -31,26 +57,27 @@ type Identity struct {
 	Country   string     `json:"country,omitempty"`    // of that city
 }
 
-func dirError(op, item, format string, args ...any) error {
+// Errorf returns an error of code invalid about the file or directory named item.
+func Errorf(op, item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
 // Exists reports whether a node has been made in dir, or may have been: it cannot be looked into.
-func Exists(dir string) bool { return !missing(filepath.Join(dir, "node.json")) }
+func Exists(dir string) bool { return !Missing(filepath.Join(dir, "node.json")) }
 
-// prepareDir makes the directory and refuses one that holds a node already.
-func prepareDir(op, dir string) error {
+// Prepare makes the directory and refuses one that holds a node already.
+func Prepare(op, dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
-		return dirError(op, dir, "the directory holds a node already; run it with `tradepost serve --dir %s`, or choose another directory", dir)
+		return Errorf(op, dir, "the directory holds a node already; run it with `tradepost serve --dir %s`, or choose another directory", dir)
 	}
-	if err := makeDir(dir); err != nil {
-		return dirError(op, dir, "the directory cannot be made: %v", err)
+	if err := MakeDir(dir); err != nil {
+		return Errorf(op, dir, "the directory cannot be made: %v", err)
 	}
 	return nil
 }
 
-// makeDir makes a directory and those above it, each with a durable name.
-func makeDir(dir string) error {
+// MakeDir makes a directory and those above it, each with a durable name.
+func MakeDir(dir string) error {
 	var parents []string
 	for d := filepath.Clean(dir); ; d = filepath.Dir(d) {
 		if _, err := os.Stat(d); !errors.Is(err, fs.ErrNotExist) {
@@ -69,9 +96,9 @@ func makeDir(dir string) error {
 	return nil
 }
 
-// writeIdentity writes node.json last and durably: its presence says that all
+// WriteIdentity writes node.json last and durably: its presence says that all
 // the rest is there.
-func writeIdentity(dir string, id Identity) error {
+func WriteIdentity(dir string, id Identity) error {
 	id.Format = identityFormat
 	b, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
@@ -86,10 +113,10 @@ func ReadIdentity(dir string) (Identity, error) {
 	path := filepath.Join(dir, "node.json")
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Identity{}, dirError(op, dir, "no node lives here; make one with `tradepost init` (first master) or `tradepost join`; after a loss put back the saved identity first (docs/restore.md)")
+		return Identity{}, Errorf(op, dir, "no node lives here; make one with `tradepost init` (first master) or `tradepost join`; after a loss put back the saved identity first (docs/restore.md)")
 	}
 	if err != nil {
-		return Identity{}, dirError(op, path, "%v", err)
+		return Identity{}, Errorf(op, path, "%v", err)
 	}
 	var id Identity
 	err = json.Unmarshal(b, &id)
@@ -117,8 +144,8 @@ func (id Identity) validate() error {
 	return nil
 }
 
-// bears says that a certificate is this node's.
-func (id Identity) bears(cert auth.Identity) error {
+// CheckCertificate says that a certificate is this node's.
+func (id Identity) CheckCertificate(cert auth.Identity) error {
 	want := auth.Identity{Cluster: id.Cluster, Role: id.Role, Site: id.Site, Node: uint32(id.Node)}
 	if cert == want {
 		return nil
@@ -126,9 +153,9 @@ func (id Identity) bears(cert auth.Identity) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: fmt.Sprintf("the certificate is of %s, node.json of %s: files of two nodes lie in this directory; put back the saved identity of one", cert, want)}
 }
 
-// newAdminToken makes the first bearer token of a node and leaves it in
+// NewAdminToken makes the first bearer token of a node and leaves it in
 // admin.token for the CLI on this machine.
-func newAdminToken(dir string, env Env) (string, error) {
+func NewAdminToken(dir string, env config.Env) (string, error) {
 	token, err := auth.NewBearer(env.Rand)
 	if err != nil {
 		return "", err
@@ -143,8 +170,15 @@ func newAdminToken(dir string, env Env) (string, error) {
 	return token, atomicfile.Write(filepath.Join(dir, "admin.token"), []byte(token+"\n"), 0o600)
 }
 
-func newGossipKey() []byte {
-	key := make([]byte, 32)
-	rand.Read(key)
-	return key
+// LoadCredentials returns the CA and the certificate of the master in s.Dir.
+func LoadCredentials(s config.Settings, id Identity, env config.Env) (*auth.CA, *auth.Node, error) {
+	ca, err := auth.LoadCA(s.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	cert, err := auth.LoadNode(s.Dir, ca.Cert, env.Now())
+	if err != nil {
+		return nil, nil, err
+	}
+	return ca, cert, id.CheckCertificate(cert.Identity)
 }
