@@ -40,17 +40,13 @@ func TestSealedLog_IsALog(t *testing.T) {
 	})
 }
 
-// TestSealedLog_ReadsEntriesWithoutSeals: those of earlier releases.
-func TestSealedLog_ReadsEntriesWithoutSeals(t *testing.T) {
+func TestSealedLog_RefusesEntriesWithoutSeals(t *testing.T) {
 	log := memoryLog{raft.NewInmemStore()}
-	for _, l := range []*raft.Log{{Index: 1, Term: 1, Data: mustEncode(t, TrimEntry{7})}, {Index: 2, Term: 1, Type: raft.LogNoop}} {
-		if err := log.StoreLog(l); err != nil {
-			t.Fatal(err)
-		}
-		var got raft.Log
-		if err := (&sealedLog{logStore: log}).GetLog(l.Index, &got); err != nil || got.Term != 1 || got.Type != l.Type {
-			t.Errorf("%+v, %v", got, err)
-		}
+	if err := log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}); err != nil {
+		t.Fatal(err)
+	}
+	if err := (&sealedLog{logStore: log}).GetLog(1, new(raft.Log)); !errors.Is(err, errDamaged) {
+		t.Errorf("an entry without a seal: %v", err)
 	}
 }
 

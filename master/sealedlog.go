@@ -20,7 +20,7 @@ import (
 //
 // A sealed entry is stored with 0x80 added to its type, and with crc32c of
 // index 8 ‖ term 8 ‖ type 1 ‖ extensions ‖ data behind its data, 4 bytes; all
-// big-endian. Entries of releases that did not seal lack both.
+// big-endian.
 type sealedLog struct {
 	logStore
 
@@ -75,10 +75,7 @@ func unseal(index uint64, log *raft.Log) error {
 		return fmt.Errorf("it says that it is entry %d", log.Index)
 	}
 	if log.Type&sealed == 0 {
-		if log.Type == raft.LogCommand && !intact(log.Data) {
-			return errChecksum
-		}
-		return nil
+		return errChecksum
 	}
 	end := len(log.Data) - 4
 	if end < 0 {
