@@ -17,7 +17,7 @@ TAGS = grafana
 E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio nft ip tc
 # Packages whose goroutines share state.
-RACE_PACKAGES = ./master ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
+RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 

@@ -11,26 +11,21 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // CodeDistrusted is the code of a master that will not start because it once
 // found its own files damaged, or different from those of the other masters.
 const CodeDistrusted crm.Code = "distrusted"
 
-var (
-	// errDistrusted is in the chain of every reason not to trust these files again.
-	errDistrusted = errors.New("the files of this master cannot be trusted")
-	// errDamaged says that stored bytes are not those that were stored.
-	errDamaged = fmt.Errorf("%w: damaged", errDistrusted)
-	// errDiverged says that the other masters decided something else.
-	errDiverged = fmt.Errorf("%w: diverged", errDistrusted)
-)
+// errDiverged says that the other masters decided something else.
+var errDiverged = fmt.Errorf("%w: diverged", raftlog.ErrDistrusted)
 
 // handoverTime bounds how long a master that stops tries to hand over the lead.
 const handoverTime = 2 * time.Second
 
 func untrustworthy(err error) bool {
-	return errors.Is(err, errDistrusted) || crm.CodeOf(err) == crm.CodeCorrupt
+	return errors.Is(err, raftlog.ErrDistrusted) || crm.CodeOf(err) == crm.CodeCorrupt
 }
 
 // distrust takes this master out of service for good because of what was found
@@ -38,7 +33,7 @@ func untrustworthy(err error) bool {
 // it, and calls Fatal. Started again it refuses, so that it never stands for
 // election on files that may lack what it had vouched for. It does not wait and
 // may be called more than once and under a lock.
-func (l *ledger) distrust(reason error) { l.fatal(fmt.Errorf("%w: %w", errDistrusted, reason)) }
+func (l *ledger) distrust(reason error) { l.fatal(fmt.Errorf("%w: %w", raftlog.ErrDistrusted, reason)) }
 
 // fatal reports a failure after which this master must not go on. It does not
 // wait for anything, so it may be called under a lock.
@@ -73,7 +68,7 @@ func (l *ledger) advice(err error) string {
 
 // advise words the refusal to start on files that cannot be right.
 func (l *ledger) advise(err error) error {
-	if !errors.Is(err, errDistrusted) {
+	if !errors.Is(err, raftlog.ErrDistrusted) {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "start master", Item: l.cfg.Dir, Message: fmt.Sprintf("%v; %s", err, l.remedy()), Err: err}

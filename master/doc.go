@@ -10,8 +10,8 @@
 // [Open] opens the files and starts Raft; [Master.Run] owns every goroutine and
 // ends with its context. The [FSM] (entry.go, fsm.go, evaluate.go) is the decided
 // state as a function of a log of entries. The ledger (raft.go, raftfsm.go,
-// logstore.go, snapshot.go, transport.go, watchdog.go) makes that log with the
-// other masters. The node around it serves replicas and other masters
+// snapshot.go, transport.go, watchdog.go) makes that log with the other masters,
+// and package raftlog stores it. The node around it serves replicas and other masters
 // (upstream.go, package syncserver), joining nodes (join.go), and this process's own
 // readers and writers (read.go, author.go, changes.go).
 //

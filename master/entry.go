@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // MaxEntry bounds an encoded entry, in bytes.
@@ -162,7 +163,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 		return nil, fmt.Errorf("%w: %d bytes", errEntry, len(b))
 	}
 	if !intact(b) {
-		return nil, fmt.Errorf("%w: %w: checksum", errEntry, errDamaged)
+		return nil, fmt.Errorf("%w: %w: checksum", errEntry, raftlog.ErrDamaged)
 	}
 	body := b[:len(b)-4]
 	r := reader{b: body[1:]}

@@ -1,7 +1,7 @@
 package master
 
 import (
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -13,6 +13,8 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // A faultDisk is the disk of one master's Raft log, which outlives its
@@ -42,14 +44,13 @@ func newFaultDisk() *faultDisk {
 }
 
 // open opens a raft-wal of small segments on the disk, or a bbolt log at path.
-func (d *faultDisk) open(path string, panicked func(error)) (logStore, error) {
+func (d *faultDisk) open(path string, panicked func(error)) (raftlog.Store, error) {
 	d.ended = make(chan struct{})
 	if path != "" {
-		b, err := openBoltLog(path)
+		b, err := raftlog.OpenBolt(path, true)
 		if err != nil {
 			return nil, err
 		}
-		b.db.NoSync = true
 		return &faultLog{b, d, panicked}, nil
 	}
 	log, err := wal.Open("wal", wal.WithMetaStore(metaOn{d}), wal.WithSegmentFiler(segment.NewFiler("wal", filesOn{d})),
@@ -162,7 +163,7 @@ func (d *faultDisk) write() error {
 
 // A faultLog is a log on a faultDisk.
 type faultLog struct {
-	logStore
+	raftlog.Store
 	disk     *faultDisk
 	panicked func(error)
 }
@@ -176,20 +177,23 @@ func (l *faultLog) StoreLogs(logs []*raft.Log) error {
 	if swap != nil {
 		logs = slices.Clone(logs)
 		for i, log := range logs {
-			other := *log
-			if err := unseal(log.Index, &other); err != nil {
+			// Unseal and seal again, so that the other entry has a valid checksum.
+			var other raft.Log
+			scratch := &raftlog.Sealed{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}}
+			if err := errors.Join(scratch.Store.StoreLog(log), scratch.GetLog(log.Index, &other)); err != nil {
 				return err
 			}
 			swap(&other)
-			other.Data = binary.BigEndian.AppendUint32(slices.Clone(other.Data), seal(&other))
-			other.Type |= sealed
-			logs[i] = &other
+			logs[i] = new(raft.Log)
+			if err := errors.Join(scratch.StoreLog(&other), scratch.Store.GetLog(log.Index, logs[i])); err != nil {
+				return err
+			}
 		}
 	}
 	if err := l.disk.write(); err != nil {
 		return err
 	}
-	return l.logStore.StoreLogs(logs)
+	return l.Store.StoreLogs(logs)
 }
 
 func (l *faultLog) DeleteRange(low, high uint64) error {
@@ -202,14 +206,14 @@ func (l *faultLog) DeleteRange(low, high uint64) error {
 	if err := l.disk.write(); err != nil {
 		return err
 	}
-	return l.logStore.DeleteRange(low, high)
+	return l.Store.DeleteRange(low, high)
 }
 
 func (l *faultLog) Set(key, val []byte) error {
 	if err := l.disk.write(); err != nil {
 		return err
 	}
-	return l.logStore.Set(key, val)
+	return l.Store.Set(key, val)
 }
 
 // SetUint64 stores Raft's term. Raft panics when that fails, which ends a process:
@@ -219,7 +223,7 @@ func (l *faultLog) SetUint64(key []byte, val uint64) error {
 		l.panicked(fmt.Errorf("panic: failed to save current term: %w", err))
 		<-l.disk.ended
 	}
-	return l.logStore.SetUint64(key, val)
+	return l.Store.SetUint64(key, val)
 }
 
 // filesOn are raft-wal's segments on a faultDisk.

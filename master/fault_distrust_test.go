@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // TestDistrust_HandsOverStopsAndIsReplaced: what a scrub does with a master whose
@@ -81,7 +82,7 @@ func TestDistrust_OutlivesAnotherFailure(t *testing.T) {
 // onDisk makes the masters of a lab keep their Raft logs in real files.
 func onDisk(edit func(n int, c *ledgerConfig)) func(n int, c *ledgerConfig) {
 	return func(n int, c *ledgerConfig) {
-		c.Log = logWAL
+		c.Log = raftlog.WAL
 		if edit != nil {
 			edit(n, c)
 		}
@@ -146,7 +147,7 @@ func findTheFlippedBit(t *testing.T, leads bool) {
 	w.mustDecide(c, 1, "fragile")
 	flipIn(t, bad, "fragile-0")
 	w.waitFor("it to be found", func() bool { return len(bad.failures()) > 0 })
-	if err := bad.failures()[0]; !errors.Is(err, errDamaged) {
+	if err := bad.failures()[0]; !errors.Is(err, raftlog.ErrDamaged) {
 		t.Errorf("it stopped over %v", err)
 	}
 	w.kill(bad)
@@ -222,7 +223,7 @@ func TestGuardedLog_ALeaderDoesNotPassOnDamage(t *testing.T) {
 		flipIn(t, old, "fragile-0")
 		w.start(away.n)
 		w.waitFor("the leader to find it", func() bool { return len(old.failures()) > 0 })
-		if err := old.failures()[0]; !errors.Is(err, errDamaged) {
+		if err := old.failures()[0]; !errors.Is(err, raftlog.ErrDamaged) {
 			t.Errorf("it stopped over %v", err)
 		}
 		w.kill(old)
@@ -247,7 +248,7 @@ func TestGuardedLog_ALeaderDoesNotPassOnDamage(t *testing.T) {
 func TestGuardedLog_RefusesDamageFromTheLeader(t *testing.T) {
 	for _, leads := range []bool{true, false} {
 		var fatal []error
-		log := &guardedLog{logStore: memoryLog{raft.NewInmemStore()}, cfg: ledgerConfig{}.withDefaults(), watch: &watchdog{after: time.Minute},
+		log := &guardedLog{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}, cfg: ledgerConfig{}.withDefaults(), watch: &watchdog{after: time.Minute},
 			applied: func() position { return position{} }, leads: func() bool { return leads }, fatal: func(err error) { fatal = append(fatal, err) }}
 		good, bad := mustEncode(t, TrimEntry{1}), mustEncode(t, TrimEntry{2})
 		bad[1] ^= 4

@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // logUpTo returns a log of entries from first to last, all of that term and
 // sound, of a Raft in that term.
-func logUpTo(t *testing.T, first, last, term uint64) *sealedLog {
+func logUpTo(t *testing.T, first, last, term uint64) *raftlog.Sealed {
 	t.Helper()
-	log := &sealedLog{logStore: memoryLog{raft.NewInmemStore()}}
+	log := &raftlog.Sealed{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}}
 	for i := first; first > 0 && i <= last; i++ {
 		if err := log.StoreLog(&raft.Log{Index: i, Term: term, Data: mustEncode(t, TrimEntry{1})}); err != nil {
 			t.Fatal(err)
@@ -87,11 +89,11 @@ func TestInstall_ATornNoteSaysNothing(t *testing.T) {
 
 func TestCheckLog_RefusesWhatDoesNotGoWithTheRecords(t *testing.T) {
 	damaged := logUpTo(t, 1, 9, 2)
-	if err := damaged.logStore.StoreLog(&raft.Log{Index: 8, Term: 2, Data: []byte("entry 8, but")}); err != nil {
+	if err := damaged.Store.StoreLog(&raft.Log{Index: 8, Term: 2, Data: []byte("entry 8, but")}); err != nil {
 		t.Fatal(err)
 	}
 	for name, x := range map[string]struct {
-		log  logStore
+		log  raftlog.Store
 		at   position
 		want error
 	}{
@@ -100,12 +102,12 @@ func TestCheckLog_RefusesWhatDoesNotGoWithTheRecords(t *testing.T) {
 		"a log that ends there":                 {logUpTo(t, 1, 9, 2), position{9, 2}, nil},
 		"a log that begins right behind":        {logUpTo(t, 5, 9, 2), position{4, 2}, nil},
 		"no log, in a known term":               {logUpTo(t, 0, 0, 2), position{4, 2}, nil},
-		"no log and no term":                    {logUpTo(t, 0, 0, 0), position{4, 2}, errDamaged},
-		"a gap":                                 {logUpTo(t, 6, 9, 2), position{4, 2}, errDamaged},
-		"a log that lost applied entries":       {logUpTo(t, 1, 6, 2), position{7, 2}, errDamaged},
+		"no log and no term":                    {logUpTo(t, 0, 0, 0), position{4, 2}, raftlog.ErrDamaged},
+		"a gap":                                 {logUpTo(t, 6, 9, 2), position{4, 2}, raftlog.ErrDamaged},
+		"a log that lost applied entries":       {logUpTo(t, 1, 6, 2), position{7, 2}, raftlog.ErrDamaged},
 		"another term at what is applied":       {logUpTo(t, 1, 9, 3), position{7, 2}, errDiverged},
-		"a damaged entry that is to be applied": {damaged, position{7, 2}, errDamaged},
-		"a damaged entry that is applied":       {damaged, position{8, 2}, errDamaged},
+		"a damaged entry that is to be applied": {damaged, position{7, 2}, raftlog.ErrDamaged},
+		"a damaged entry that is applied":       {damaged, position{8, 2}, raftlog.ErrDamaged},
 		"a damaged entry before it":             {damaged, position{9, 2}, nil},
 	} {
 		if err := checkLog(x.log, x.at); !errors.Is(err, x.want) {

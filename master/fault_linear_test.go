@@ -18,6 +18,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -259,7 +260,7 @@ func newFaultRig(t *testing.T, seed uint64) *faultRig {
 		fatal := c.Fatal
 		c.tune = func(l *ledgerConfig) {
 			r.wires[n].spoil(l)
-			l.OpenLog = func(string) (logStore, error) { return r.disks[n].open("", func(error) {}) }
+			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].open("", func(error) {}) }
 		}
 		c.Fatal = func(err error) {
 			t.Logf("master %d: %v", n, err)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // TestVerify_ARelayDoesNotCount: a leader that was cut off from the other voters
@@ -62,7 +63,7 @@ func TestVerify_ReadsWhileNothingIsDecided(t *testing.T) {
 		}
 		w.mustAgree(1, 2)
 		l := w.leader().ledger
-		log := &countedLog{logStore: l.log}
+		log := &countedLog{Store: l.log}
 		l.log = log
 		for range 50 {
 			if err := l.verify(t.Context()); err != nil {
@@ -72,17 +73,17 @@ func TestVerify_ReadsWhileNothingIsDecided(t *testing.T) {
 		if log.read > 50*5 {
 			t.Errorf("50 reads took %d entries of the log", log.read)
 		}
-		l.log = log.logStore
+		l.log = log.Store
 	})
 }
 
 // A countedLog counts what is read of a log.
 type countedLog struct {
-	logStore
+	raftlog.Store
 	read int
 }
 
 func (c *countedLog) GetLog(index uint64, e *raft.Log) error {
 	c.read++
-	return c.logStore.GetLog(index, e)
+	return c.Store.GetLog(index, e)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -51,7 +52,7 @@ func newFaultWorld(t *testing.T, o faultOptions) *faultWorld {
 		}
 		w.wires[n].spoil(c)
 		w.bolt = o.bolt
-		c.OpenLog = func(dir string) (logStore, error) { return w.disks[n].open(w.logPath(dir), c.Fatal) }
+		c.OpenLog = func(dir string) (raftlog.Store, error) { return w.disks[n].open(w.logPath(dir), c.Fatal) }
 		c.StateEvery = time.Second
 		if o.edit != nil {
 			o.edit(n, c)

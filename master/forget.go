@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // keyForgotten names, among Raft's variables, the Rev up to which this master has forgotten.
@@ -93,10 +94,7 @@ func (l *ledger) cut(index uint64) error {
 	if first <= index {
 		return l.unforgotten("the raft log was not cut off")
 	}
-	if r, ok := l.files.(*renewableLog); ok {
-		return r.renew()
-	}
-	return nil
+	return raftlog.Renew(l.files)
 }
 
 func (l *ledger) unforgotten(why string) error {

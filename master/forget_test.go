@@ -2,7 +2,6 @@ package master
 
 import (
 	"bytes"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,9 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	wal "github.com/hashicorp/raft-wal"
-
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // filesWith returns the files below dir that have the text.
@@ -34,81 +32,11 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 	return found
 }
 
-// TestLogStore_Renew: the files are without the entries that were dropped, and the log goes on,
-// whether its first segment is the last one or not.
-func TestLogStore_Renew(t *testing.T) {
-	renew := func(t *testing.T, log logStore, reopen func() logStore) {
-		first, err1 := log.FirstIndex()
-		last, err2 := log.LastIndex()
-		if err := errors.Join(err1, err2); err != nil {
-			t.Fatal(err)
-		}
-		for range 2 { // the second time there is nothing to do
-			log, ok := log.(*renewableLog)
-			if !ok {
-				t.Skip("it has no files")
-			}
-			if err := log.renew(); err != nil {
-				t.Fatal(err)
-			}
-			mustHold(t, log, first, last)
-		}
-		last++
-		if err := log.StoreLogs(someLogs(last, last)); err != nil {
-			t.Fatal(err)
-		}
-		mustHold(t, reopen(), first, last)
-	}
-	eachLog(t, func(t *testing.T, log logStore, reopen func() logStore) {
-		if err := errors.Join(log.StoreLogs(someLogs(1001, 1010)), log.DeleteRange(1001, 1004)); err != nil {
-			t.Fatal(err)
-		}
-		renew(t, log, reopen)
-	})
-	t.Run("sealed", func(t *testing.T) {
-		dir := t.TempDir()
-		small, err := wal.Open(dir, wal.WithSegmentSize(4<<10))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := uint64(1001); i <= 1200 && err == nil; i++ {
-			err = small.StoreLogs(someLogs(i, i))
-		}
-		if err := errors.Join(err, small.DeleteRange(1001, 1004), small.Close()); err != nil {
-			t.Fatal(err)
-		}
-		open := func() logStore {
-			log, err := openLogStore(ledgerConfig{Log: logWAL}.withDefaults(), dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return log
-		}
-		log := open()
-		renew(t, log, func() logStore {
-			if err := log.Close(); err != nil {
-				t.Fatal(err)
-			}
-			log = open()
-			return log
-		})
-		if found := filesWith(t, dir, "entry 1004"); found != nil {
-			t.Errorf("a dropped entry is in %v", found)
-		}
-		if found := filesWith(t, dir, "entry 1005"); found == nil {
-			t.Error("the next entry is nowhere")
-		}
-		if err := log.Close(); err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
 // TestLedger_Forget: masters leave no byte of old entries in their logs, and one that was away meanwhile
 // catches up by a snapshot.
 func TestLedger_Forget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newLab(t, 3, func(_ int, c *ledgerConfig) { c.Log = logWAL })
+		w := newLab(t, 3, func(_ int, c *ledgerConfig) { c.Log = raftlog.WAL })
 		c := first()
 		w.mustDecide(c, 3, "a")
 		made := createOp(crm.EntityTerritory, map[crm.FieldID]crm.Value{crm.TerritoryCode: crm.TextValue("x"), crm.TerritoryName: crm.TextValue("Xylander")})

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // A guardedLog is the log as Raft sees it. It times the writes and ends this
@@ -23,7 +25,7 @@ import (
 //     index that is gone, and it would refuse every entry that follows
 //     (hashicorp/raft issue 697). Started again it is right.
 type guardedLog struct {
-	logStore
+	raftlog.Store
 	cfg     ledgerConfig
 	watch   *watchdog
 	applied func() position // what the FSM holds for certain
@@ -60,7 +62,7 @@ func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 				return err
 			}
 		}
-		return g.logStore.StoreLogs(logs)
+		return g.Store.StoreLogs(logs)
 	})
 	if observe := g.cfg.Observe.Append; observe != nil {
 		observe(g.cfg.Now().Sub(start))
@@ -85,12 +87,12 @@ func (g *guardedLog) write(op string, do func() error) error {
 // FSM, which Raft cannot be told of without a panic, it gives one that the FSM
 // refuses, as other masters do.
 func (g *guardedLog) GetLog(index uint64, log *raft.Log) error {
-	err := g.logStore.GetLog(index, log)
+	err := g.Store.GetLog(index, log)
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
 	g.fatal(fmt.Errorf("read the raft log: %w", err))
-	if errors.Is(err, errDamaged) && index > g.applied().index {
+	if errors.Is(err, raftlog.ErrDamaged) && index > g.applied().index {
 		*log = raft.Log{Index: index, Type: raft.LogCommand}
 		return nil
 	}
@@ -116,7 +118,7 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 		return err
 	}
 	defer g.watch.watch("a truncation of the raft log")()
-	return g.write("truncate the raft log", func() error { return g.logStore.DeleteRange(low, high) })
+	return g.write("truncate the raft log", func() error { return g.Store.DeleteRange(low, high) })
 }
 
 // wentFurther reports whether the log's last entry is none that the snapshot
@@ -126,5 +128,5 @@ func (g *guardedLog) wentFurther(last uint64, at position) bool {
 	if last != at.index {
 		return last > at.index
 	}
-	return g.logStore.GetLog(last, &end) == nil && end.Term != at.term
+	return g.Store.GetLog(last, &end) == nil && end.Term != at.term
 }

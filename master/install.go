@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
 // To install a file of decided records takes two steps that no disk does at
@@ -29,7 +30,7 @@ func installPath(dir string) string { return filepath.Join(dir, "raft", "install
 // one in dir.
 func noteInstall(dir string, at position) error {
 	path := installPath(dir)
-	b := binary.BigEndian.AppendUint64(indexKey(at.index), at.term)
+	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, at.index), at.term)
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -63,7 +64,7 @@ func forgetInstall(dir string) error {
 
 // finishInstall drops the log of a file that was exchanged before a crash. Raft
 // must not vote in a term that is older than its records.
-func finishInstall(dir string, log logStore, at position) error {
+func finishInstall(dir string, log raftlog.Store, at position) error {
 	noted, err := notedInstall(dir)
 	if err != nil {
 		return err
@@ -115,7 +116,7 @@ func (i *installer) Restore(r io.ReadCloser) error {
 
 // checkLog refuses a log that does not go with the decided records: started on
 // it, Raft would panic, or this master would vouch for what it no longer has.
-func checkLog(log logStore, at position) error {
+func checkLog(log raftlog.Store, at position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
 	term, err3 := variable(log, keyCurrentTerm)
@@ -124,13 +125,13 @@ func checkLog(log logStore, at position) error {
 	}
 	switch {
 	case term < at.term:
-		return fmt.Errorf("%w: the raft log knows of term %d, the decided records are of term %d: what this master voted is gone", errDamaged, term, at.term)
+		return fmt.Errorf("%w: the raft log knows of term %d, the decided records are of term %d: what this master voted is gone", raftlog.ErrDamaged, term, at.term)
 	case last == 0:
 		return nil
 	case first > at.index+1:
-		return fmt.Errorf("%w: the raft log begins at %d, the decided records end at %d", errDamaged, first, at.index)
+		return fmt.Errorf("%w: the raft log begins at %d, the decided records end at %d", raftlog.ErrDamaged, first, at.index)
 	case last < at.index:
-		return fmt.Errorf("%w: the raft log ends at %d, and %d is applied: entries are gone", errDamaged, last, at.index)
+		return fmt.Errorf("%w: the raft log ends at %d, and %d is applied: entries are gone", raftlog.ErrDamaged, last, at.index)
 	}
 	if err := checkApplied(log, first, at); err != nil {
 		return err
@@ -138,7 +139,7 @@ func checkLog(log logStore, at position) error {
 	return checkUnapplied(log, at.index+1, last)
 }
 
-func checkApplied(log logStore, first uint64, at position) error {
+func checkApplied(log raftlog.Store, first uint64, at position) error {
 	if at.index < first {
 		return nil
 	}
@@ -151,7 +152,7 @@ func checkApplied(log logStore, first uint64, at position) error {
 
 // checkUnapplied reads what Raft will hand to the FSM: it would panic over what
 // it cannot read.
-func checkUnapplied(log logStore, from, to uint64) error {
+func checkUnapplied(log raftlog.Store, from, to uint64) error {
 	for i := from; i <= to; i++ {
 		if _, err := readBack(log, i); err != nil {
 			return err
@@ -160,10 +161,10 @@ func checkUnapplied(log logStore, from, to uint64) error {
 	return nil
 }
 
-func readBack(log logStore, index uint64) (e raft.Log, err error) {
+func readBack(log raftlog.Store, index uint64) (e raft.Log, err error) {
 	err = log.GetLog(index, &e)
-	if err != nil && !errors.Is(err, errDamaged) {
-		err = fmt.Errorf("%w: entry %d of the raft log: %w", errDamaged, index, err)
+	if err != nil && !errors.Is(err, raftlog.ErrDamaged) {
+		err = fmt.Errorf("%w: entry %d of the raft log: %w", raftlog.ErrDamaged, index, err)
 	}
 	return e, err
 }

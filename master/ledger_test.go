@@ -17,6 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -86,7 +87,7 @@ func (w *lab) start(n int) *labLedger {
 
 func (w *lab) config(l *labLedger) ledgerConfig {
 	n := l.n
-	cfg := ledgerConfig{Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n), Log: logMemory, Memory: l.disk,
+	cfg := ledgerConfig{Dir: l.dir, ID: serverID(crm.NodeID(n)), Address: raftAddress(n), Log: raftlog.Memory, Memory: l.disk,
 		Listen: func() (net.Listener, error) { return l.host.Listen("7400") }, Dial: l.host.Dial, Fatal: l.failed}
 	if testing.Verbose() {
 		cfg.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil)).With("node", n)
@@ -445,14 +446,14 @@ func TestLedger_ReplaysWhatWasNotCommitted(t *testing.T) {
 }
 
 func TestLedger_InstallsASnapshotAtAFollowerThatLags(t *testing.T) {
-	for _, kind := range []logKind{logMemory, logBolt} {
+	for _, kind := range []raftlog.Kind{raftlog.Memory, raftlog.Bolt} {
 		t.Run(string(kind), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { installSnapshot(t, kind) })
 		})
 	}
 }
 
-func installSnapshot(t *testing.T, kind logKind) {
+func installSnapshot(t *testing.T, kind raftlog.Kind) {
 	w := newLab(t, 3, func(_ int, cfg *ledgerConfig) {
 		cfg.Log, cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.SnapshotInterval = kind, 2, 4, time.Second
 	})

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -38,15 +39,6 @@ var timings = map[preset]struct{ heartbeat, lease, commit time.Duration }{
 	presetWide:   {3 * time.Second, 1500 * time.Millisecond, 100 * time.Millisecond},
 }
 
-// logKind names an implementation of the Raft log; see openLogStore.
-type logKind string
-
-const (
-	logWAL    logKind = "wal"    // raft-wal; the default
-	logBolt   logKind = "bbolt"  // our own over bbolt
-	logMemory logKind = "memory" // lost when the process ends; for simulations, which need no fsync anywhere
-)
-
 const (
 	// rpcTimeout bounds a Raft call, and each 256 KiB of a snapshot.
 	rpcTimeout = 10 * time.Second
@@ -64,12 +56,12 @@ type ledgerConfig struct {
 	Server   *tls.Config                                              // layered over Listen; nil: plain, in tests
 	Client   *tls.Config                                              // layered over Dial; nil: plain, in tests
 	Preset   preset                                                   // "" is region
-	Log      logKind                                                  // "" is wal
+	Log      raftlog.Kind                                             // "" is wal
 	Protocol uint16                                                   // the newest level to take part in; 0: syncproto.MaxVersion
 	Memory   *raft.InmemStore                                         // of logMemory: kept over a restart in a test; nil: a fresh one
 	Now      func() time.Time                                         // nil: time.Now; stamps nothing, measures only
 	Logger   *slog.Logger                                             // nil: discards
-	OpenLog  func(dir string) (logStore, error)                       // nil: opens the log of kind Log; tests put a disk under it
+	OpenLog  func(dir string) (raftlog.Store, error)                  // nil: opens the log of kind Log; tests put a disk under it
 	Tune     func(*raft.Config)                                       // nil: leaves Raft's timings as the preset has them
 	Fatal    func(error)                                              // must end the process; called at most once
 	Observe  observer                                                 //
@@ -118,8 +110,8 @@ type ledger struct {
 	cfg     ledgerConfig
 	data    *store.DB
 	rosters syncserver.Rosters // of data
-	log     logStore
-	files   logStore // what log is at the bottom
+	log     raftlog.Store
+	files   raftlog.Store // what log is at the bottom
 	fsm     *fsm
 	stream  *stream
 	trans   *transport
@@ -166,7 +158,7 @@ func (cfg ledgerConfig) withDefaults() ledgerConfig {
 		cfg.Preset = presetRegion
 	}
 	if cfg.Log == "" {
-		cfg.Log = logWAL
+		cfg.Log = raftlog.WAL
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -248,17 +240,17 @@ func (l *ledger) open() error {
 	}
 	l.watch = &watchdog{after: l.cfg.StallAfter, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.Log == logMemory, OnCommit: l.cfg.Observe.Stored}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.Log == raftlog.Memory, OnCommit: l.cfg.Observe.Stored}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {
 		return err
 	}
 	l.seeds = newSeedStore(l.cfg.Dir, l.data)
-	if l.files, err = openLogStore(l.cfg, dir); err != nil {
+	if l.files, err = l.cfg.openLog(dir); err != nil {
 		return err
 	}
-	l.log = &sealedLog{logStore: l.files}
+	l.log = &raftlog.Sealed{Store: l.files}
 	at := l.fsm.published().at
 	if err := finishInstall(l.cfg.Dir, l.log, at); err != nil {
 		return err
@@ -267,6 +259,24 @@ func (l *ledger) open() error {
 		return err
 	}
 	return l.startRaft()
+}
+
+// isCheckpoint recognizes marks. A mark without a checksum that comes from the
+// leader is of a release that had no verifier: only a leader may seal.
+func (l *ledger) isCheckpoint(log *raft.Log) (bool, error) {
+	mark := log.Type == raft.LogCommand && len(log.Data) > 1 && log.Data[0] == kindState && log.Data[1] == 0
+	return mark && (len(log.Extensions) > 0 || l.trans.leads()), nil
+}
+
+// openLog opens the Raft log in dir.
+func (c ledgerConfig) openLog(dir string) (raftlog.Store, error) {
+	switch {
+	case c.OpenLog != nil:
+		return c.OpenLog(dir)
+	case c.Log == raftlog.Memory && c.Memory != nil:
+		return raftlog.MemoryStore{InmemStore: c.Memory}, nil
+	}
+	return raftlog.Open(c.Log, dir, newRaftLogger(c.Logger))
 }
 
 func (l *ledger) startRaft() error {
@@ -281,14 +291,14 @@ func (l *ledger) startRaft() error {
 		Stream: l.stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: rpcTimeout, Logger: config.Logger,
 	})
 	l.trans.answered = l.cfg.Observe.Answered
-	l.log = newVerifiedLog(l.log, l.trans.leads, l.cfg.Observe.verified, l.fatal)
-	log := &guardedLog{logStore: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, leads: l.trans.leads, fatal: l.fatal}
+	l.log = raftlog.NewVerified(l.log, l.isCheckpoint, l.cfg.Observe.verified, l.fatal)
+	log := &guardedLog{Store: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, leads: l.trans.leads, fatal: l.fatal}
 	cache, err := raft.NewLogCache(256, log)
 	if err != nil {
 		return err
 	}
 	snaps := &snapshots{fsm: l.fsm, dir: l.cfg.Dir, observe: l.cfg.Observe}
-	l.raft, err = raft.NewRaft(config, &installer{l.fsm, snaps, log}, cache, &voteStore{StableStore: l.log, watch: l.watch}, snaps, l.trans)
+	l.raft, err = raft.NewRaft(config, &installer{l.fsm, snaps, log}, cache, &raftlog.VoteStore{StableStore: l.log, Watch: l.watch.watch}, snaps, l.trans)
 	if err != nil {
 		return errors.Join(err, l.trans.Close())
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/master/raftlog"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -304,7 +305,7 @@ func (o Restoration) beginLog(at position) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	log, err := openLogStore(ledgerConfig{Log: logKind(o.LogStore)}.withDefaults(), dir)
+	log, err := ledgerConfig{Log: raftlog.Kind(o.LogStore)}.withDefaults().openLog(dir)
 	if err != nil {
 		return err
 	}

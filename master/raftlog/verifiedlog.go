@@ -1,4 +1,4 @@
-package master
+package raftlog
 
 import (
 	"errors"
@@ -21,18 +21,19 @@ import (
 // replaced, so each time the end of the log is cut off another one begins, and
 // what the former still says does not count.
 type verifiedLog struct {
-	logStore
-	leads   func() bool
-	failed  func(error)
-	checked func()
+	Store
+	isCheckpoint verifier.IsCheckpointFn
+	failed       func(error)
+	checked      func()
 
 	mu      sync.Mutex // protects current; not held while reading or writing
 	current *verifier.LogStore
 }
 
-// newVerifiedLog verifies what goes into log. The caller closes it.
-func newVerifiedLog(log logStore, leads func() bool, checked func(), failed func(error)) *verifiedLog {
-	v := &verifiedLog{logStore: log, leads: leads, checked: checked, failed: failed}
+// NewVerified wraps log so that each range between two checkpoints is read back and compared with the
+// leader's checksum. It calls checked after a match and failed after anything else. The caller closes it.
+func NewVerified(log Store, isCheckpoint verifier.IsCheckpointFn, checked func(), failed func(error)) Store {
+	v := &verifiedLog{Store: log, isCheckpoint: isCheckpoint, checked: checked, failed: failed}
 	v.begin()
 	return v
 }
@@ -45,7 +46,7 @@ func (v *verifiedLog) begin() {
 		v.current.Close() // ends its goroutine when that is through; it cannot close the log
 	}
 	var next *verifier.LogStore
-	next = verifier.NewLogStore(struct{ raft.LogStore }{v.logStore}, v.isCheckpoint,
+	next = verifier.NewLogStore(struct{ raft.LogStore }{v.Store}, v.isCheckpoint,
 		func(r verifier.VerificationReport) { v.report(next, r) }, &metrics.NoOpCollector{})
 	v.current = next
 }
@@ -54,13 +55,6 @@ func (v *verifiedLog) now() *verifier.LogStore {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.current
-}
-
-// isCheckpoint recognizes marks. A mark without a checksum that comes from the
-// leader is of a release that had no verifier: only a leader may seal.
-func (v *verifiedLog) isCheckpoint(log *raft.Log) (bool, error) {
-	mark := log.Type == raft.LogCommand && len(log.Data) > 1 && log.Data[0] == kindState && log.Data[1] == 0
-	return mark && (len(log.Extensions) > 0 || v.leads()), nil
 }
 
 // StoreLog appends an entry.
@@ -78,12 +72,12 @@ func (v *verifiedLog) DeleteRange(low, high uint64) error {
 	if high >= last {
 		v.begin()
 	}
-	return v.logStore.DeleteRange(low, high)
+	return v.Store.DeleteRange(low, high)
 }
 
 // Close ends the verifier and closes the log.
 func (v *verifiedLog) Close() error {
-	return errors.Join(v.now().Close(), v.logStore.Close())
+	return errors.Join(v.now().Close(), v.Store.Close())
 }
 
 // report passes on what a verifier found. It cannot verify what is truncated by
@@ -95,7 +89,7 @@ func (v *verifiedLog) report(by *verifier.LogStore, r verifier.VerificationRepor
 	case r.Err == nil:
 		v.checked()
 	case errors.As(r.Err, &mismatch):
-		v.failed(fmt.Errorf("%w: %w", errDamaged, r.Err))
+		v.failed(fmt.Errorf("%w: %w", ErrDamaged, r.Err))
 	case errors.Is(r.Err, verifier.ErrRangeMismatch), errors.Is(r.Err, raft.ErrLogNotFound), errors.Is(r.Err, wal.ErrClosed):
 	default:
 		v.failed(r.Err)

@@ -1,34 +1,36 @@
-package master
+package raftlog
 
 import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
 // eachLog runs a conformance test on every kind of log; reopen closes and opens
 // it again.
-func eachLog(t *testing.T, test func(t *testing.T, log logStore, reopen func() logStore)) {
-	for _, kind := range []logKind{logWAL, logBolt, logMemory} {
+func eachLog(t *testing.T, test func(t *testing.T, log Store, reopen func() Store)) {
+	for _, kind := range []Kind{WAL, Bolt, Memory} {
 		t.Run(string(kind), func(t *testing.T) {
-			cfg, dir := ledgerConfig{Log: kind, Memory: raft.NewInmemStore()}.withDefaults(), t.TempDir()
-			var log logStore
-			open := func() logStore {
+			dir := t.TempDir()
+			var log Store
+			open := func() Store {
+				if kind == Memory && log != nil {
+					return log
+				}
 				var err error
-				if log, err = openLogStore(cfg, dir); err != nil {
+				if log, err = Open(kind, dir, hclog.NewNullLogger()); err != nil {
 					t.Fatal(err)
 				}
 				return log
 			}
 			open()
-			test(t, log, func() logStore {
+			test(t, log, func() Store {
 				if err := log.Close(); err != nil {
 					t.Fatal(err)
 				}
@@ -49,7 +51,7 @@ func someLogs(from, to uint64) (logs []*raft.Log) {
 	return logs
 }
 
-func mustHold(t *testing.T, log logStore, first, last uint64) {
+func mustHold(t *testing.T, log Store, first, last uint64) {
 	t.Helper()
 	gotFirst, err1 := log.FirstIndex()
 	gotLast, err2 := log.LastIndex()
@@ -76,7 +78,7 @@ func mustHold(t *testing.T, log logStore, first, last uint64) {
 }
 
 func TestLogStore_KeepsALog(t *testing.T) {
-	eachLog(t, func(t *testing.T, log logStore, reopen func() logStore) {
+	eachLog(t, func(t *testing.T, log Store, reopen func() Store) {
 		step := func(err error) {
 			t.Helper()
 			if err != nil {
@@ -108,7 +110,7 @@ func TestLogStore_KeepsALog(t *testing.T) {
 }
 
 func TestLogStore_KeepsVariables(t *testing.T) {
-	eachLog(t, func(t *testing.T, log logStore, reopen func() logStore) {
+	eachLog(t, func(t *testing.T, log Store, reopen func() Store) {
 		if n, err := log.GetUint64([]byte("CurrentTerm")); n != 0 || err != nil && err.Error() != "not found" {
 			t.Errorf("a variable never set is %d, %v", n, err)
 		}
@@ -125,7 +127,7 @@ func TestLogStore_KeepsVariables(t *testing.T) {
 }
 
 func TestLogStore_BboltRefusesAGap(t *testing.T) {
-	log, err := openBoltLog(filepath.Join(t.TempDir(), "log.db"))
+	log, err := OpenBolt(filepath.Join(t.TempDir(), "log.db"), false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,9 +146,9 @@ func TestLogStore_BboltRefusesAGap(t *testing.T) {
 // TestVoteStore_VotesInOneStep: a crash between Raft's two writes of a vote
 // leaves the vote before.
 func TestVoteStore_VotesInOneStep(t *testing.T) {
-	eachLog(t, func(t *testing.T, log logStore, reopen func() logStore) {
+	eachLog(t, func(t *testing.T, log Store, reopen func() Store) {
 		read := func() (uint64, string) {
-			s := &voteStore{StableStore: log}
+			s := &VoteStore{StableStore: log}
 			term, err1 := s.GetUint64([]byte(keyVoteTerm))
 			who, err2 := s.Get([]byte(keyVoteCandidate))
 			for _, err := range []error{err1, err2} {
@@ -159,7 +161,7 @@ func TestVoteStore_VotesInOneStep(t *testing.T) {
 		if term, who := read(); term != 0 || who != "" {
 			t.Errorf("before any vote: %d for %q", term, who)
 		}
-		s := &voteStore{StableStore: log, watch: &watchdog{after: time.Minute}}
+		s := &VoteStore{StableStore: log, Watch: func(string) func() { return func() {} }}
 		if err := errors.Join(s.SetUint64([]byte(keyVoteTerm), 4), s.Set([]byte(keyVoteCandidate), []byte("m2:7400"))); err != nil {
 			t.Fatal(err)
 		}
@@ -169,60 +171,6 @@ func TestVoteStore_VotesInOneStep(t *testing.T) {
 		log = reopen()
 		if term, who := read(); term != 4 || who != "m2:7400" {
 			t.Errorf("after a crash in the vote of term 5: %d for %q", term, who)
-		}
-	})
-}
-
-// A stuckDisk is a log on a disk whose writes do not return until released.
-type stuckDisk struct {
-	memoryLog
-	released chan struct{}
-}
-
-func (d stuckDisk) StoreLogs(logs []*raft.Log) error {
-	<-d.released
-	return d.memoryLog.StoreLogs(logs)
-}
-
-func TestWatchdog_EndsAProcessWhoseDiskStalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var mu sync.Mutex
-		var fatal []error
-		w := &watchdog{after: 10 * time.Second, fatal: func(err error) {
-			mu.Lock()
-			defer mu.Unlock()
-			fatal = append(fatal, err)
-		}}
-		failures := func() int {
-			synctest.Wait()
-			mu.Lock()
-			defer mu.Unlock()
-			return len(fatal)
-		}
-		disk := stuckDisk{memoryLog{raft.NewInmemStore()}, make(chan struct{})}
-		log := &guardedLog{logStore: disk, watch: w, cfg: ledgerConfig{}.withDefaults(), applied: func() position { return position{} }, leads: func() bool { return false }, fatal: w.fatal}
-		var writing sync.WaitGroup
-		writing.Go(func() {
-			if err := log.StoreLog(&raft.Log{Index: 1, Type: raft.LogNoop}); err != nil {
-				t.Error(err)
-			}
-		})
-		time.Sleep(9 * time.Second)
-		if n := failures(); n != 0 {
-			t.Errorf("%d failures after 9 s", n)
-		}
-		time.Sleep(2 * time.Second)
-		if n := failures(); n != 1 {
-			t.Errorf("%d failures after 11 s", n)
-		}
-		close(disk.released)
-		writing.Wait()
-		if err := errors.Join(log.StoreLog(&raft.Log{Index: 2, Type: raft.LogNoop}), log.DeleteRange(1, 1)); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Minute)
-		if n := failures(); n != 1 {
-			t.Errorf("%d failures after writes that returned", n)
 		}
 	})
 }

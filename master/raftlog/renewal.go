@@ -1,4 +1,4 @@
-package master
+package raftlog
 
 import (
 	"errors"
@@ -22,19 +22,28 @@ import (
 // dropped, while Raft runs over it: a segment of raft-wal keeps their bytes until it is full and
 // all of it is dropped, and bbolt until it needs the pages.
 type renewableLog struct {
-	open    func() (logStore, error)
+	open    func() (Store, error)
 	rewrite func() error // of the closed files; a crash leaves the old ones or the new ones
 
 	mu  sync.RWMutex // held by each call, exclusively while the files are renewed
-	log logStore
+	log Store
 }
 
-func openRenewable(open func() (logStore, error), rewrite func() error) (logStore, error) {
+func openRenewable(open func() (Store, error), rewrite func() error) (Store, error) {
 	log, err := open()
 	if err != nil {
 		return nil, err
 	}
 	return &renewableLog{open: open, rewrite: rewrite, log: log}, nil
+}
+
+// Renew rewrites the files of a log from [Open] without the entries that were dropped. It does
+// nothing to a log that has no files.
+func Renew(log Store) error {
+	if r, ok := log.(*renewableLog); ok {
+		return r.renew()
+	}
+	return nil
 }
 
 // renew writes the files anew. If they cannot be opened again the log is closed for good, over
@@ -54,53 +63,56 @@ func (r *renewableLog) renew() error {
 }
 
 // with runs a call of the log that is open now.
-func with[T any](r *renewableLog, do func(logStore) (T, error)) (T, error) {
+func with[T any](r *renewableLog, do func(Store) (T, error)) (T, error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return do(r.log)
 }
 
-func (r *renewableLog) do(call func(logStore) error) error {
+func (r *renewableLog) do(call func(Store) error) error {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return call(r.log)
 }
 
-func (r *renewableLog) IsMonotonic() bool           { return true }
-func (r *renewableLog) FirstIndex() (uint64, error) { return with(r, logStore.FirstIndex) }
-func (r *renewableLog) LastIndex() (uint64, error)  { return with(r, logStore.LastIndex) }
-func (r *renewableLog) Close() error                { return r.do(logStore.Close) }
+func (r *renewableLog) IsMonotonic() bool { return true }
+
+func (r *renewableLog) FirstIndex() (uint64, error) { return with(r, Store.FirstIndex) }
+
+func (r *renewableLog) LastIndex() (uint64, error) { return with(r, Store.LastIndex) }
+
+func (r *renewableLog) Close() error { return r.do(Store.Close) }
 
 func (r *renewableLog) GetLog(index uint64, log *raft.Log) error {
-	return r.do(func(l logStore) error { return l.GetLog(index, log) })
+	return r.do(func(l Store) error { return l.GetLog(index, log) })
 }
 
 func (r *renewableLog) StoreLog(log *raft.Log) error {
-	return r.do(func(l logStore) error { return l.StoreLog(log) })
+	return r.do(func(l Store) error { return l.StoreLog(log) })
 }
 
 func (r *renewableLog) StoreLogs(logs []*raft.Log) error {
-	return r.do(func(l logStore) error { return l.StoreLogs(logs) })
+	return r.do(func(l Store) error { return l.StoreLogs(logs) })
 }
 
 func (r *renewableLog) DeleteRange(low, high uint64) error {
-	return r.do(func(l logStore) error { return l.DeleteRange(low, high) })
+	return r.do(func(l Store) error { return l.DeleteRange(low, high) })
 }
 
 func (r *renewableLog) Set(key, val []byte) error {
-	return r.do(func(l logStore) error { return l.Set(key, val) })
+	return r.do(func(l Store) error { return l.Set(key, val) })
 }
 
 func (r *renewableLog) Get(key []byte) ([]byte, error) {
-	return with(r, func(l logStore) ([]byte, error) { return l.Get(key) })
+	return with(r, func(l Store) ([]byte, error) { return l.Get(key) })
 }
 
 func (r *renewableLog) SetUint64(key []byte, val uint64) error {
-	return r.do(func(l logStore) error { return l.SetUint64(key, val) })
+	return r.do(func(l Store) error { return l.SetUint64(key, val) })
 }
 
 func (r *renewableLog) GetUint64(key []byte) (uint64, error) {
-	return with(r, func(l logStore) (uint64, error) { return l.GetUint64(key) })
+	return with(r, func(l Store) (uint64, error) { return l.GetUint64(key) })
 }
 
 // rewriteWAL copies what is left of the first segment of the raft-wal log in dir to a new one. The

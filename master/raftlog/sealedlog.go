@@ -1,4 +1,4 @@
-package master
+package raftlog
 
 import (
 	"encoding/binary"
@@ -12,7 +12,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 )
 
-// A sealedLog gives each entry a checksum of all that Raft acts upon, and checks
+// A Sealed gives each entry a checksum of all that Raft acts upon, and checks
 // it when the entry is read. No log store does: raft-wal looks at the last write
 // before a crash only, and a bit that flips later in the term of an entry, say,
 // would be sent on as if it were the entry. It can be read while it is closed,
@@ -21,8 +21,8 @@ import (
 // A sealed entry is stored with 0x80 added to its type, and with crc32c of
 // index 8 ‖ term 8 ‖ type 1 ‖ extensions ‖ data behind its data, 4 bytes; all
 // big-endian.
-type sealedLog struct {
-	logStore
+type Sealed struct {
+	Store
 
 	mu     sync.RWMutex // protects closed; held while reading
 	closed bool
@@ -30,19 +30,22 @@ type sealedLog struct {
 
 const sealed = 0x80
 
-var errChecksum = errors.New("checksum does not match")
+var (
+	errChecksum = errors.New("checksum does not match")
+	crcTable    = crc32.MakeTable(crc32.Castagnoli)
+)
 
 func seal(l *raft.Log) uint32 {
 	head := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, 17), l.Index), l.Term)
-	sum := crc32.Checksum(append(head, byte(l.Type)), castagnoli)
-	return crc32.Update(crc32.Update(sum, castagnoli, l.Extensions), castagnoli, l.Data)
+	sum := crc32.Checksum(append(head, byte(l.Type)), crcTable)
+	return crc32.Update(crc32.Update(sum, crcTable, l.Extensions), crcTable, l.Data)
 }
 
 // StoreLog appends an entry.
-func (s *sealedLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+func (s *Sealed) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
 // StoreLogs appends copies of the entries, with their seals.
-func (s *sealedLog) StoreLogs(logs []*raft.Log) error {
+func (s *Sealed) StoreLogs(logs []*raft.Log) error {
 	out := make([]*raft.Log, len(logs))
 	for i, log := range logs {
 		l := *log
@@ -50,13 +53,13 @@ func (s *sealedLog) StoreLogs(logs []*raft.Log) error {
 		l.Type |= sealed
 		out[i] = &l
 	}
-	return s.logStore.StoreLogs(out)
+	return s.Store.StoreLogs(out)
 }
 
 // GetLog reads one entry. The error is raft.ErrLogNotFound if there is none, and
 // wraps errDamaged if it is not as it was stored.
-func (s *sealedLog) GetLog(index uint64, log *raft.Log) error {
-	err := s.read(func() error { return s.logStore.GetLog(index, log) })
+func (s *Sealed) GetLog(index uint64, log *raft.Log) error {
+	err := s.read(func() error { return s.Store.GetLog(index, log) })
 	if err == nil {
 		err = unseal(index, log)
 	}
@@ -66,7 +69,7 @@ func (s *sealedLog) GetLog(index uint64, log *raft.Log) error {
 	if _, io := errors.AsType[syscall.Errno](err); io {
 		return fmt.Errorf("entry %d of the raft log: %w", index, err)
 	}
-	return fmt.Errorf("%w: entry %d of the raft log: %w", errDamaged, index, err)
+	return fmt.Errorf("%w: entry %d of the raft log: %w", ErrDamaged, index, err)
 }
 
 // unseal checks and removes the seal of an entry.
@@ -90,15 +93,15 @@ func unseal(index uint64, log *raft.Log) error {
 }
 
 // FirstIndex returns the index of the first entry, 0 if there is none.
-func (s *sealedLog) FirstIndex() (index uint64, err error) {
+func (s *Sealed) FirstIndex() (index uint64, err error) {
 	err = s.read(func() error {
-		index, err = s.logStore.FirstIndex()
+		index, err = s.Store.FirstIndex()
 		return err
 	})
 	return index, err
 }
 
-func (s *sealedLog) read(do func() error) (err error) {
+func (s *Sealed) read(do func() error) (err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.closed {
@@ -113,9 +116,9 @@ func (s *sealedLog) read(do func() error) (err error) {
 }
 
 // Close waits for readers and closes the log.
-func (s *sealedLog) Close() error {
+func (s *Sealed) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	return s.logStore.Close()
+	return s.Store.Close()
 }

@@ -1,9 +1,10 @@
-package master
+package raftlog
 
 import (
 	"errors"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
@@ -41,9 +42,8 @@ func TestLogStore_CrashBetweenSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	cfg := ledgerConfig{Log: logWAL}.withDefaults()
 	for range 2 { // the second time there is nothing left to do
-		log, err := openLogStore(cfg, dir)
+		log, err := Open(WAL, dir, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package master
+package raftlog
 
 import (
 	"encoding/binary"
@@ -9,48 +9,51 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	bolt "go.etcd.io/bbolt"
 )
 
-// A logStore keeps Raft's log and its few durable variables. None tolerates a
+// A Store keeps Raft's log and its few durable variables. None tolerates a
 // gap, so Raft drops the whole log when it installs a snapshot; keeping old
 // entries below a gap can make it retry for ever (hashicorp/raft issue 697).
-type logStore interface {
+type Store interface {
 	raft.LogStore
 	raft.MonotonicLogStore
 	raft.StableStore
 	io.Closer
 }
 
-// openLogStore opens the kind of log that cfg asks for in dir.
-func openLogStore(cfg ledgerConfig, dir string) (logStore, error) {
-	if cfg.OpenLog != nil {
-		return cfg.OpenLog(dir)
-	}
-	switch cfg.Log {
-	case logWAL:
-		return openRenewable(func() (logStore, error) { return openWAL(dir, cfg) }, func() error { return rewriteWAL(dir) })
-	case logBolt:
+var (
+	// errDistrusted is in the chain of every reason not to trust a master's files again.
+	ErrDistrusted = errors.New("the files of this master cannot be trusted")
+	// errDamaged says that stored bytes are not those that were stored.
+	ErrDamaged = fmt.Errorf("%w: damaged", ErrDistrusted)
+)
+
+// Open opens or creates a log of the given kind in dir. An error wraps [ErrDamaged] if the
+// files are corrupt. A Memory log starts empty.
+func Open(kind Kind, dir string, logger hclog.Logger) (Store, error) {
+	switch kind {
+	case WAL:
+		return openRenewable(func() (Store, error) { return openWAL(dir, logger) }, func() error { return rewriteWAL(dir) })
+	case Bolt:
 		path := filepath.Join(dir, "log.db")
-		return openRenewable(func() (logStore, error) { return openBoltLog(path) }, func() error { return rewriteBolt(path) })
-	case logMemory:
-		if cfg.Memory == nil {
-			cfg.Memory = raft.NewInmemStore()
-		}
-		return memoryLog{cfg.Memory}, nil
+		return openRenewable(func() (Store, error) { return OpenBolt(path, false) }, func() error { return rewriteBolt(path) })
+	case Memory:
+		return MemoryStore{InmemStore: raft.NewInmemStore()}, nil
 	}
-	return nil, fmt.Errorf("raft log %q is neither wal nor bbolt", cfg.Log)
+	return nil, fmt.Errorf("raft log %q is neither wal nor bbolt", kind)
 }
 
-func openWAL(dir string, cfg ledgerConfig) (logStore, error) {
+func openWAL(dir string, logger hclog.Logger) (Store, error) {
 	if err := finishRotation(dir); err != nil {
 		return nil, err
 	}
-	w, err := wal.Open(dir, wal.WithLogger(newRaftLogger(cfg.Logger)))
+	w, err := wal.Open(dir, wal.WithLogger(logger))
 	if errors.Is(err, wal.ErrCorrupt) {
-		return nil, fmt.Errorf("open raft log %s: %w: %w", dir, errDamaged, err)
+		return nil, fmt.Errorf("open raft log %s: %w: %w", dir, ErrDamaged, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open raft log %s: %w", dir, err)
@@ -58,12 +61,13 @@ func openWAL(dir string, cfg ledgerConfig) (logStore, error) {
 	return w, nil
 }
 
-// A memoryLog is for simulations: what a process that restarts finds is what
+// A MemoryStore is for simulations: what a process that restarts finds is what
 // the caller kept.
-type memoryLog struct{ *raft.InmemStore }
+type MemoryStore struct{ *raft.InmemStore }
 
-func (memoryLog) Close() error      { return nil }
-func (memoryLog) IsMonotonic() bool { return true }
+func (MemoryStore) Close() error { return nil }
+
+func (MemoryStore) IsMonotonic() bool { return true }
 
 var (
 	bucketLogs   = []byte("logs")   // index, 8 bytes -> term 8 ‖ type 1 ‖ appended Unix ns 8 ‖ extensions length 4 ‖ extensions ‖ data
@@ -73,9 +77,10 @@ var (
 // A boltLog is the log in a bbolt file: half as fast as raft-wal, and simple.
 type boltLog struct{ db *bolt.DB }
 
-func openBoltLog(path string) (*boltLog, error) {
+// OpenBolt opens or creates a bbolt log. noSync turns fsync off, for tests.
+func OpenBolt(path string, noSync bool) (Store, error) {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{
-		Timeout: time.Second, NoFreelistSync: true, FreelistType: bolt.FreelistMapType, InitialMmapSize: 1 << 28,
+		Timeout: time.Second, NoSync: noSync, NoFreelistSync: true, FreelistType: bolt.FreelistMapType, InitialMmapSize: 1 << 28,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open raft log %s: %w", path, err)
@@ -212,6 +217,8 @@ func (l *boltLog) GetUint64(key []byte) (uint64, error) {
 
 func indexKey(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
+var errShort = errors.New("damaged entry")
+
 const logHeader = 8 + 1 + 8 + 4
 
 func encodeLog(log *raft.Log) []byte {
@@ -229,7 +236,7 @@ func encodeLog(log *raft.Log) []byte {
 // decodeLog copies: v is only valid inside its transaction.
 func decodeLog(index uint64, v []byte, log *raft.Log) error {
 	if len(v) < logHeader || uint64(len(v)-logHeader) < uint64(binary.BigEndian.Uint32(v[17:])) {
-		return fmt.Errorf("raft log entry %d: %w", index, errEntry)
+		return fmt.Errorf("raft log entry %d: %w", index, errShort)
 	}
 	ext, rest := int(binary.BigEndian.Uint32(v[17:])), append([]byte(nil), v[logHeader:]...)
 	*log = raft.Log{Index: index, Term: binary.BigEndian.Uint64(v), Type: raft.LogType(v[8]), Data: rest[ext:]}
@@ -248,21 +255,22 @@ const (
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// A voteStore writes a vote in one step. Raft writes its term and then its
+// A VoteStore writes a vote in one step. Raft writes its term and then its
 // candidate; a crash in between would leave the new term with the old candidate
 // (hashicorp/raft issue 661).
-type voteStore struct {
+type VoteStore struct {
 	raft.StableStore
-	watch *watchdog
+	// Watch is called before each write, and its result afterwards.
+	Watch func(op string) (done func())
 
 	mu   sync.Mutex // protects term
 	term uint64     // of the vote whose candidate Raft is about to set
 }
 
 // SetUint64 keeps the term of a vote for the Set of its candidate.
-func (s *voteStore) SetUint64(key []byte, val uint64) error {
+func (s *VoteStore) SetUint64(key []byte, val uint64) error {
 	if string(key) != keyVoteTerm {
-		defer s.watch.watch("a write of Raft's term")()
+		defer s.Watch("a write of Raft's term")()
 		return s.StableStore.SetUint64(key, val)
 	}
 	s.mu.Lock()
@@ -272,18 +280,18 @@ func (s *voteStore) SetUint64(key []byte, val uint64) error {
 }
 
 // Set stores a candidate as term, 8 bytes big-endian ‖ candidate.
-func (s *voteStore) Set(key, val []byte) error {
+func (s *VoteStore) Set(key, val []byte) error {
 	if string(key) != keyVoteCandidate {
 		return s.StableStore.Set(key, val)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer s.watch.watch("a write of Raft's vote")()
+	defer s.Watch("a write of Raft's vote")()
 	return s.StableStore.Set(key, append(indexKey(s.term), val...))
 }
 
 // GetUint64 reads the term of the last complete vote from the candidate's value.
-func (s *voteStore) GetUint64(key []byte) (uint64, error) {
+func (s *VoteStore) GetUint64(key []byte) (uint64, error) {
 	if string(key) != keyVoteTerm {
 		return s.StableStore.GetUint64(key)
 	}
@@ -295,10 +303,20 @@ func (s *voteStore) GetUint64(key []byte) (uint64, error) {
 }
 
 // Get reads the candidate of the last complete vote.
-func (s *voteStore) Get(key []byte) ([]byte, error) {
+func (s *VoteStore) Get(key []byte) ([]byte, error) {
 	v, err := s.StableStore.Get(key)
 	if string(key) != keyVoteCandidate || err != nil || len(v) < 8 {
 		return v, err
 	}
 	return v[8:], nil
 }
+
+// Kind names an implementation of the Raft log.
+type Kind string
+
+// The kinds of log.
+const (
+	WAL    Kind = "wal"    // raft-wal; the default
+	Bolt   Kind = "bbolt"  // our own over bbolt
+	Memory Kind = "memory" // lost when the process ends; for simulations, which need no fsync anywhere
+)
