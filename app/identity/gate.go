@@ -177,7 +177,7 @@ func (g *Gate) prove(ctx context.Context, v Visitor, p Proof, user crm.RecordID)
 		who, way, err = g.provePassword(ctx, v, p, user)
 	}
 	if err == nil {
-		g.addresses.Return(Block(v.Address))
+		g.addresses.Return(Block(v.Address), g.cfg.Now())
 	}
 	return who, way, err
 }

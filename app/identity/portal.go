@@ -235,7 +235,7 @@ func (p *Portal) Open(ctx context.Context, v Visitor, secret string) (a Admitted
 	if err != nil {
 		return Admitted{Customer: a.Customer}, err
 	}
-	p.addresses.Return(Block(v.Address))
+	p.addresses.Return(Block(v.Address), p.cfg.Now())
 	return p.admit(v, a.Customer, "link")
 }
 
@@ -279,7 +279,7 @@ func (p *Portal) Enter(ctx context.Context, v Visitor, email, password string) (
 	if !ok {
 		return a, &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "the e-mail address or the password is wrong"}
 	}
-	p.addresses.Return(here)
+	p.addresses.Return(here, p.cfg.Now())
 	p.accounts.Forget(account)
 	return p.admit(v, a.Customer, "password")
 }

@@ -22,7 +22,7 @@ func TestThrottle(t *testing.T) {
 	try("rui", 4*time.Second, 0)
 	try("ana", 10*time.Second, 0)
 	try("ana", 10*time.Second, 10*time.Second)
-	th.Return("ana")
+	th.Return("ana", epoch.Add(10*time.Second))
 	try("ana", 10*time.Second, 0)
 	try("ana", 10*time.Second, 10*time.Second)
 	th.Forget("ana")
@@ -31,8 +31,8 @@ func TestThrottle(t *testing.T) {
 	for i := range 2 * maxThrottled {
 		th.Take(fmt.Sprint("flood ", i), epoch.Add(11*time.Second))
 	}
-	if len(th.free) > maxThrottled+1 {
-		t.Errorf("%d keys are kept", len(th.free))
+	if len(th.buckets) > maxThrottled+1 {
+		t.Errorf("%d keys are kept", len(th.buckets))
 	}
 	if th.Take("new", epoch.Add(11*time.Second)) == 0 {
 		t.Error("one more of the flood did not wait")
@@ -58,6 +58,16 @@ func TestThrottle_Spend(t *testing.T) {
 	}
 	if wait := th.Wait("rui", epoch); wait != 0 {
 		t.Errorf("somebody else waits %v", wait)
+	}
+}
+
+func TestThrottle_ReturnNeverExceedsBurst(t *testing.T) {
+	th := Throttle{Burst: 1, Every: time.Second}
+	th.Take("ana", epoch)
+	later := epoch.Add(time.Minute)
+	th.Return("ana", later)
+	if first, second := th.Take("ana", later), th.Take("ana", later); first != 0 || second != time.Second {
+		t.Errorf("waits %v and %v, want 0 and 1s", first, second)
 	}
 }
 
