@@ -124,9 +124,9 @@ lint:
 layers:
 	$(GOTEST) -run 'TestLayers|TestPackageDocs' ./test/repo
 
-# The generated dashboards against Grafana's schemas.
+# The embedded dashboards against their generator.
 dashboards:
-	$(GOTEST) -tags grafana -run TestDashboards_Schema ./configs/monitoring
+	$(GOTEST) -tags grafana ./configs/grafana/gen
 
 # The race detector needs cgo, and so a C compiler.
 race:

@@ -1,7 +1,7 @@
-// Package monitoring holds what Prometheus and Grafana are given: the catalogue of metrics, recording
-// and alert rules with their runbooks, and dashboards. It is pure.
+// Package monitoring holds the catalogue of metrics, and Prometheus's recording and alert rules
+// with their runbooks. It is pure.
 //
-// Its tests hold the three together and against nodes that run. With -update they write the
+// Its tests check both, and the dashboards of package grafana, against running nodes. With -update they write the
 // catalogue from what those nodes register, and the copies in configs/ and docs/.
 package monitoring
 

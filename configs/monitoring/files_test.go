@@ -41,16 +41,13 @@ func golden(t *testing.T, path string, want []byte) {
 		write(t, path, want)
 	}
 	if !bytes.Equal(read(t, path), want) {
-		t.Errorf("%s is out of date: run go test ./monitor -update, twice if the catalogue changes", path)
+		t.Errorf("%s is out of date: run go test ./configs/monitoring -update, twice if the catalogue changes", path)
 	}
 }
 
 func TestFiles(t *testing.T) {
 	golden(t, "../prometheus/alerts.yaml", Rules(Options{}).YAML())
 	golden(t, "../prometheus/alerts.test.yaml", ruleTests(t, "alerts.yaml", cases(t)))
-	for _, d := range Dashboards() {
-		golden(t, "../grafana/tradepost-"+d.Name+".json", d.JSON())
-	}
 	const mark = "<!-- The rest is written from package monitor. -->\n"
 	for path, rest := range map[string]string{"../../docs/alerts.md": runbooks(), "../../docs/metrics.md": catalogueTable()} {
 		byHand, _, _ := strings.Cut(string(read(t, path)), mark)

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/configs/grafana"
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/server"
@@ -248,10 +250,16 @@ func (l *live) testCatalogue(t *testing.T) {
 	golden(t, "catalogue.yaml", append([]byte("# Written by TestLive from what nodes register.\n"), b...))
 }
 
+type query struct{ expr, legend string }
+
+type object = map[string]any
+
+var catalogue = sync.OnceValue(Catalogue)
+
 // panelQueries returns what Grafana would ask for the dashboards, read from their JSON.
 func panelQueries(t *testing.T) (out []query) {
 	chosen := strings.NewReplacer("$job", DefaultJob, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
-	for _, d := range Dashboards() {
+	for _, d := range grafana.Dashboards() {
 		var page struct {
 			Panels []struct {
 				Targets []struct{ Expr, LegendFormat string }

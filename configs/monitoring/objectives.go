@@ -27,6 +27,21 @@ var objectives = []objective{
 		"edits take over 10 s to the masters though the line is up", "At one site: an import fills the line (`tradepost job list`), or the line loses packets (dashboard WAN). At all sites: see commit time on the dashboard of the masters. An exemplar of the panel leads to the trace of such an edit."},
 }
 
+// An Objective is a service level objective, as a dashboard shows it.
+type Objective struct {
+	Name         string
+	Budget       float64 // the share of events that may be bad, from 0 to 1
+	HourlyErrors string  // PromQL selector of the recorded share of bad events in the last hour
+}
+
+// Objectives returns the service level objectives that [Rules] records.
+func Objectives() (out []Objective) {
+	for _, o := range objectives {
+		out = append(out, Objective{o.name, o.budget, o.recorded(errorRatio, "1h")})
+	}
+	return out
+}
+
 // A burn is a rate at which the budget goes, as a multiple of that at which it lasts 30 days. The
 // long window shows that it matters, the short one that it still goes on (Beyer et al., The Site
 // Reliability Workbook, chapter 5).

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/configs/grafana"
 	"github.com/tradepost-crm/tradepost/configs/monitoring"
 )
 
@@ -63,14 +64,14 @@ func metricsDashboard(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "dashboard [NAME]", Short: "Print a dashboard for Grafana, or write all into a directory", Args: cli.Want("[NAME]"),
 		Long:    "Print a dashboard as JSON for Grafana's import, or write files for its provisioning.\n",
 		Example: "  tradepost metrics dashboard fleet > fleet.json\n  tradepost metrics dashboard --to /var/lib/grafana/dashboards"}
-	boards := monitoring.Dashboards()
+	boards := grafana.Dashboards()
 	for _, d := range boards {
 		cmd.Long += fmt.Sprintf("\n  %-8s %s", d.Name, d.About)
 		cmd.ValidArgs = append(cmd.ValidArgs, d.Name)
 	}
 	cmd.Flags().StringVar(&dir, "to", "", "write tradepost-NAME.json into this directory; without NAME, of all")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		chosen := slices.DeleteFunc(slices.Clone(boards), func(d monitoring.Dashboard) bool { return len(args) > 0 && d.Name != args[0] })
+		chosen := slices.DeleteFunc(slices.Clone(boards), func(d grafana.Dashboard) bool { return len(args) > 0 && d.Name != args[0] })
 		switch names := strings.Join(cmd.ValidArgs, ", "); {
 		case len(chosen) == 0:
 			return cli.Usage(args[0], "no such dashboard; there are %s", names)
@@ -85,12 +86,12 @@ func metricsDashboard(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func writeDashboards(c *cli.Env, dir string, boards []monitoring.Dashboard) error {
+func writeDashboards(c *cli.Env, dir string, boards []grafana.Dashboard) error {
 	if err := c.MkdirAll(dir, 0o755); err != nil {
 		return cli.Usage("--to", "%s: %s", dir, cli.Reason(err))
 	}
 	for _, d := range boards {
-		path := filepath.Join(dir, "tradepost-"+d.Name+".json")
+		path := filepath.Join(dir, d.File())
 		if err := c.WriteFile(path, d.JSON(), 0o644); err != nil {
 			return cli.Usage("--to", "%s: %s", path, cli.Reason(err))
 		}

@@ -1,14 +1,16 @@
-package monitoring
+//go:build grafana
+
+package main
 
 import (
 	"fmt"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/configs/monitoring"
 )
 
-// Dashboards returns the five dashboards: fleet, site, masters, wan and crm.
-func Dashboards() []Dashboard {
-	return []Dashboard{fleet(), site(), masters(), wanDashboard(), crmWork()}
-}
+// pages has the content of each of [grafana.Dashboards], by name.
+var pages = map[string]page{"fleet": fleet(), "site": site(), "masters": masters(), "wan": wanDashboard(), "crm": crmWork()}
 
 // by returns a query whose series are told apart by the labels. For instance it shows the site and
 // the number of the node.
@@ -56,12 +58,12 @@ func spread(buckets string) []query {
 	return []query{percentile(50, buckets).called("p50"), percentile(95, buckets).called("p95"), percentile(99, buckets).called("p99")}
 }
 
-func fleet() Dashboard {
+func fleet() page {
 	var burns []panel
-	for _, o := range objectives {
-		burns = append(burns, chart(fmt.Sprintf("%s, %g %%", o.name, 100-100*o.budget), "suffix:×", by(fmt.Sprintf("%s / %g", o.recorded(errorRatio, "1h"), o.budget), "instance").top()))
+	for _, o := range monitoring.Objectives() {
+		burns = append(burns, chart(fmt.Sprintf("%s, %g %%", o.Name, 100-100*o.Budget), "suffix:×", by(fmt.Sprintf("%s / %g", o.HourlyErrors, o.Budget), "instance").top()))
 	}
-	return Dashboard{Name: "fleet", Title: "Fleet", About: "Is every site served and up to date? Begin here.", rows: []row{
+	return page{rows: []row{
 		{"", []panel{
 			stat("Nodes up", "none", "sum(up)"),
 			stat("Nodes down", "none", "sum(1 - up)").badFrom(1),
@@ -88,8 +90,8 @@ func fleet() Dashboard {
 	}}
 }
 
-func site() Dashboard {
-	return Dashboard{Name: "site", Title: "Site", About: "What people at one site meet, and why.", nodes: `site="$site"`, rows: append([]row{
+func site() page {
+	return page{nodes: `site="$site"`, rows: append([]row{
 		{"", []panel{
 			stat("Lag", "s", "max(tradepost_replication_lag_seconds)").badFrom(30),
 			stat("Edits that wait", "short", "sum(tradepost_outbox_depth)"),
@@ -131,8 +133,8 @@ func machine() []row {
 	}
 }
 
-func masters() Dashboard {
-	return Dashboard{Name: "masters", Title: "Masters", About: "Quorum, the Raft log, the feed and backups.", nodes: `role="master"`, rows: append([]row{
+func masters() page {
+	return page{nodes: `role="master"`, rows: append([]row{
 		{"", []panel{
 			stat("Leaders", "none", "sum(tradepost_raft_is_leader)").goodFrom(1),
 			stat("All healthy", "bool_yes_no", "min(tradepost_autopilot_healthy)").goodFrom(1),
@@ -162,12 +164,12 @@ func masters() Dashboard {
 	}, machine()...)}
 }
 
-func wanDashboard() Dashboard {
+func wanDashboard() page {
 	line := []string{"instance", "peer_site"}
 	roundTrip := func(matcher string) query {
 		return by(perSecond("tradepost_wan_rtt_seconds_sum"+matcher, line...)+" / "+perSecond("tradepost_wan_rtt_seconds_count"+matcher, line...)+" > 0", line...).top()
 	}
-	return Dashboard{Name: "wan", Title: "WAN and placement", About: "The lines between sites, and whether the plan holds.", rows: []row{
+	return page{rows: []row{
 		{"Lines: the ten worst", []panel{
 			chart("Round trip between nodes, mean", "s", roundTrip(`{proto!="browser"}`)),
 			chart("Jitter", "s", highest("tradepost_wan_jitter_seconds", line...).top()),
@@ -192,8 +194,8 @@ func wanDashboard() Dashboard {
 	}}
 }
 
-func crmWork() Dashboard {
-	return Dashboard{Name: "crm", Title: "CRM work", About: "What people and programs do, what waits for them, and who reads how much.", rows: []row{
+func crmWork() page {
+	return page{rows: []row{
 		{"", []panel{
 			stat("Signed in", "short", "sum(tradepost_sessions_active)"),
 			stat("Edits in this time", "short", "round(sum(increase(tradepost_write_ack_duration_seconds_count[$__range])))"),

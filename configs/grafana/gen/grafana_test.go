@@ -1,0 +1,30 @@
+//go:build grafana
+
+package main
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/configs/grafana"
+)
+
+func TestFilesAreCurrent(t *testing.T) {
+	for _, d := range grafana.Dashboards() {
+		if len(pages[d.Name].rows) == 0 {
+			t.Errorf("dashboard %s has no panels", d.Name)
+		}
+		if want, err := render(d); err != nil {
+			t.Error(err)
+		} else if !bytes.Equal(d.JSON(), want) {
+			t.Errorf("%s is out of date: run go generate ./configs/grafana", d.File())
+		}
+	}
+}
+
+func TestScoped(t *testing.T) {
+	got := scoped(`up * on (instance) group_left rate(tradepost_backup_total{line="up"}[1m])`)
+	if got != `up{job="$job",instance=~"$instance"} * on (instance) group_left rate(tradepost_backup_total{job="$job",instance=~"$instance",line="up"}[1m])` {
+		t.Error(got)
+	}
+}
