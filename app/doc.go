@@ -5,5 +5,5 @@
 // kind of node takes it. The layer sees a replica or a master only as a [Node].
 //
 // Checks here depend on the node or on the caller's session. An invariant that must hold for
-// every writer belongs in [crm.Decide], where the masters check it again.
+// every writer belongs in package crm/decide, where the masters check it again.
 package app

@@ -23,6 +23,16 @@ func sampleMutation(timeline uint64) *Mutation {
 		Guards: []Guard{{Kind: GuardAtLeast, Entity: 16, Record: rid(1), Field: 20, Value: IntegerValue(-5)}, {Kind: GuardAbsent, Entity: 16, Record: rid(9)}}}
 }
 
+// sampleRecord has a set and cells from two edits.
+func sampleRecord() *Record {
+	first, second := Stamp{Rev: 1, HLC: 1, Node: 1, Seq: 1, Actor: "ann"}, Stamp{Rev: 2, HLC: 2, Node: 2, Seq: 1, Actor: "bo"}
+	return &Record{Entity: 16, ID: rid(1), Entered: 1, Stamp: second, Cells: []Cell{
+		{Field: 16, Value: TextValue("Acme"), Stamp: first},
+		{Field: 18, Value: PhoneValue("12345"), Stamp: second},
+		{Field: 19, Value: ChoicesValue("x", "y"), Stamp: first, Elems: []Stamp{first, first}},
+	}}
+}
+
 const sampleTimeline = 1<<62 + 77
 
 // golden returns what a file of testdata holds as hex, one value in all.

@@ -1,9 +1,6 @@
 package crm
 
-import (
-	"fmt"
-	"time"
-)
+import "time"
 
 // Fields of an emergency: a user has a role besides his own for a while, read by package access.
 const (
@@ -25,9 +22,6 @@ const (
 	KindNotice = "notice" // for the user whose address it names as its actor
 )
 
-// codeEmergency is the code of the item that asks to look at what was done in an emergency.
-const codeEmergency Code = "emergency"
-
 func emergencyEntity() *Entity {
 	return &Entity{ID: EntityEmergency, Name: "emergency", Label: "Emergency access", Plural: "Emergency accesses", Home: HomeShared, System: true, Title: []string{"user", "role"},
 		Fields: []*Field{
@@ -42,60 +36,12 @@ func emergencyEntity() *Entity {
 
 func immutable(f *Field) { f.Immut = true }
 
-// holds reports whether somebody has approved the emergency, or nobody could.
-func holds(r *Record) bool {
+// EmergencyGranted reports whether somebody has approved the emergency, or nobody could.
+func EmergencyGranted(r *Record) bool {
 	return r != nil && !r.Deleted && (!r.Value(EmergencyApproved).IsNull() || r.Value(EmergencyAlone).Bool())
 }
 
 // EmergencyHolds reports whether the user of an emergency has its role at that time.
 func EmergencyHolds(r *Record, now time.Time) bool {
-	return holds(r) && now.Before(r.Value(EmergencyUntil).Time())
-}
-
-// tellEmergencies notes each emergency that begins to hold, so that somebody looks at what was done.
-func (d *decider) tellEmergencies() {
-	for i, id := range d.order {
-		r := d.work[id]
-		if r.Entity != EntityEmergency || !holds(r) || holds(d.was[i]) {
-			continue
-		}
-		text := func(f FieldID) string { return r.Value(f).Str() }
-		how := "approved by " + text(EmergencyApproved)
-		if r.Value(EmergencyAlone).Bool() {
-			how = "without approval, because the branch was cut off"
-		}
-		n := d.note(KindAlert, i, r)
-		d.tell(n, AttentionEntity, TextValue("emergency"))
-		d.tell(n, AttentionRecord, TextValue(r.ID.String()))
-		d.tell(n, AttentionActor, TextValue(text(EmergencyUser)))
-		d.tell(n, AttentionCode, TextValue(string(codeEmergency)))
-		d.tell(n, AttentionMessage, TextValue(fmt.Sprintf("%s has the role %s until %s, %s: %s. Look afterwards at what was done: tradepost audit query --actor %s",
-			text(EmergencyUser), text(EmergencyRole), r.Value(EmergencyUntil).Time().Format("2006-01-02 15:04 UTC"), how, text(EmergencyReason), text(EmergencyUser))))
-	}
-}
-
-// noticed reports whether the op is a node's word of something that it has noticed.
-func (d *decider) noticed(op *Op) bool {
-	if op.Kind != OpCreate {
-		return false
-	}
-	draft := op.Draft()
-	kind := draft.Value(AttentionKind).Str()
-	return (kind == KindAlert || kind == KindNotice) && draft.Value(AttentionNode).Equal(IntegerValue(int64(d.m.Node)))
-}
-
-// placeNoticed puts a node's word where the record is that it is about, so that who holds the one
-// holds the other.
-func (d *decider) placeNoticed(n *Record) error {
-	e := d.Schema().Entity(n.Value(AttentionEntity).Str())
-	id, wrong := ParseRecordID(n.Value(AttentionRecord).Str())
-	if e == nil || wrong != nil {
-		return nil
-	}
-	r, err := d.record(e.ID, id)
-	if r != nil && err == nil {
-		d.place(n, r.Root, r.Territory)
-		d.tell(n, AttentionAccount, LinkValue(r.Root))
-	}
-	return err
+	return EmergencyGranted(r) && now.Before(r.Value(EmergencyUntil).Time())
 }

@@ -37,11 +37,11 @@ func (s *Schema) ParseSubject(text string) (*Entity, RecordID, error) {
 	name, id, _ := strings.Cut(text, ":")
 	e := s.Entity(name)
 	if e == nil {
-		return nil, RecordID{}, &Error{Code: CodeUnknownEntity, Item: clip(name), Message: "no such entity"}
+		return nil, RecordID{}, &Error{Code: CodeUnknownEntity, Item: Clip(name), Message: "no such entity"}
 	}
 	record, err := ParseRecordID(id)
 	if err != nil {
-		return nil, RecordID{}, &Error{Code: CodeInvalid, Item: clip(text), Message: err.Error()}
+		return nil, RecordID{}, &Error{Code: CodeInvalid, Item: Clip(text), Message: err.Error()}
 	}
 	return e, record, nil
 }

@@ -86,3 +86,6 @@ func CodeOf(err error) Code {
 	}
 	return CodeInternal
 }
+
+// CodeTampered is the code of a log that is not what it was.
+const CodeTampered Code = "audit_tampered"

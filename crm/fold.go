@@ -72,7 +72,7 @@ func Words(s string) []string {
 	var out []string
 	seen := map[string]bool{}
 	for w := range strings.FieldsFuncSeq(FoldText(s), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
-		w = truncate(w, 40)
+		w = Truncate(w, 40)
 		if !seen[w] {
 			seen[w] = true
 			out = append(out, w)
@@ -81,8 +81,8 @@ func Words(s string) []string {
 	return out
 }
 
-// truncate cuts s to at most n bytes at a rune boundary.
-func truncate(s string, n int) string {
+// Truncate cuts s to at most n bytes at a rune boundary.
+func Truncate(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

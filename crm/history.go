@@ -27,7 +27,7 @@ func (r *Record) Before(past *Record) *Record {
 	out := r.Clone()
 	out.Cells = slices.DeleteFunc(out.Cells, func(c Cell) bool { return c.Stamp.Node == r.Stamp.Node && c.Stamp.Seq == r.Stamp.Seq })
 	for _, c := range past.Cells {
-		out.set(c)
+		out.SetCell(c)
 	}
 	out.Stamp, out.Deleted = past.Stamp, past.Deleted
 	return out
@@ -52,7 +52,7 @@ func (r *Record) With(m *Mutation) *Record {
 		}
 		for _, in := range op.Cells {
 			if v := entered(out.Value(in.Field), op.Kind, in.Value); !v.Equal(out.Value(in.Field)) {
-				out.set(Cell{Field: in.Field, Value: v, Stamp: stamp, Elems: elemStamps(v, stamp)})
+				out.SetCell(Cell{Field: in.Field, Value: v, Stamp: stamp, Elems: ElemStamps(v, stamp)})
 			}
 		}
 	}

@@ -116,7 +116,7 @@ func ImportedID(parts ...string) RecordID {
 	for _, p := range parts {
 		fmt.Fprintf(h, "\x00%d\x00%s", len(p), p)
 	}
-	return madeID([sha256.Size]byte(h.Sum(nil)))
+	return HashID([sha256.Size]byte(h.Sum(nil)))
 }
 
 // IsZero reports whether the id is absent.

@@ -75,11 +75,11 @@ func absU64(n int64) uint64 {
 // appendTextKey appends the folded text and a 0 terminator; folding never
 // yields a 0 byte because values hold no control characters.
 func appendTextKey(dst []byte, s string) []byte {
-	return append(append(dst, truncate(FoldText(s), maxKeyText)...), 0)
+	return append(append(dst, Truncate(FoldText(s), maxKeyText)...), 0)
 }
 
 // AppendTextPrefix appends the key prefix shared by all texts of the kind that
 // begin with s once folded.
 func AppendTextPrefix(dst []byte, k Kind, s string) []byte {
-	return append(append(dst, byte(k)), truncate(FoldText(s), maxKeyText)...)
+	return append(append(dst, byte(k)), Truncate(FoldText(s), maxKeyText)...)
 }

@@ -3,89 +3,8 @@ package crm
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 )
-
-// A metaKey names an entity (field 0) or a field of the metadata by number.
-type metaKey struct {
-	entity int64
-	field  int64
-}
-
-// checkSchema judges a Mutation that changes metadata: what it leaves must be a
-// schema, because no node could work under one that is not. Metadata is never
-// deleted: records decided under it stay.
-func (d *decider) checkSchema() error {
-	var changed []*Record
-	for _, id := range d.order {
-		if r := d.work[id]; r.Entity == EntityEntity || r.Entity == EntityField {
-			changed = append(changed, r)
-		}
-	}
-	if len(changed) == 0 {
-		return nil
-	}
-	meta := liveMetadata(d.Schema())
-	for _, r := range changed {
-		if r.Deleted {
-			return reject(CodeInvalid, r.Value(MetaName).Str(), "metadata is never deleted: records made under it remain")
-		}
-		meta[metaKeyOf(r)] = r
-	}
-	var entities, fields []*Record
-	for _, k := range slices.SortedFunc(maps.Keys(meta), func(a, b metaKey) int {
-		return slices.Compare([]int64{a.entity, a.field}, []int64{b.entity, b.field})
-	}) {
-		if k.field == 0 {
-			entities = append(entities, meta[k])
-		} else {
-			fields = append(fields, meta[k])
-		}
-	}
-	var err error
-	if d.next, err = SchemaOf(entities, fields); err != nil {
-		return reject(CodeInvalid, "schema", "the change would leave metadata that no node can use: %v", err)
-	}
-	return d.checkKinds(d.next)
-}
-
-// checkKinds rejects another kind for a field: its records hold values of the first.
-func (d *decider) checkKinds(now *Schema) error {
-	for _, e := range d.Schema().Entities {
-		for _, f := range e.Fields {
-			if n := now.EntityByID(e.ID).FieldByID(f.ID); n != nil && n.Kind != f.Kind {
-				return reject(CodeInvalid, e.Name+"."+f.Name, "the kind of a field never changes, and this one is of kind %s: add another field, and retire this one", f.Kind)
-			}
-		}
-	}
-	return nil
-}
-
-func metaKeyOf(r *Record) metaKey {
-	if r.Entity == EntityEntity {
-		return metaKey{entity: r.Value(MetaNumber).Int()}
-	}
-	return metaKey{r.Value(MetaEntity).Int(), r.Value(MetaNumber).Int()}
-}
-
-// liveMetadata writes the schema's own entities as the records that define them.
-func liveMetadata(s *Schema) map[metaKey]*Record {
-	out := map[metaKey]*Record{}
-	for _, e := range s.Entities {
-		if e.ID < FirstEntity {
-			continue
-		}
-		for _, op := range MetadataOps(e) {
-			r := &Record{Entity: op.Entity, ID: op.Record}
-			for _, c := range op.Cells {
-				r.set(Cell{Field: c.Field, Value: c.Value})
-			}
-			out[metaKeyOf(r)] = r
-		}
-	}
-	return out
-}
 
 // giveWay renames entities whose name a later release has given to one of the system:
 // what was "rule" is "rule_own" from then on, and is linked to under that name.
@@ -121,9 +40,9 @@ func definition(v any) Value {
 	return TextValue(string(b))
 }
 
-// metadataID derives the fixed record id of a metadata record, so that making
+// MetadataID derives the fixed record id of a metadata record, so that making
 // the catalogue twice makes the same records (RFC 9562 §5.8 layout).
-func metadataID(entity EntityID, field FieldID) RecordID {
+func MetadataID(entity EntityID, field FieldID) RecordID {
 	id := RecordID{0: 't', 1: 'r', 2: 'a', 3: 'd', 4: 'e', 6: 0x80, 8: 0x80}
 	id[12], id[13] = byte(entity>>8), byte(entity)
 	id[14], id[15] = byte(field>>8), byte(field)
@@ -132,12 +51,12 @@ func metadataID(entity EntityID, field FieldID) RecordID {
 
 // MetadataOps returns the ops that define e and its fields.
 func MetadataOps(e *Entity) []Op {
-	ops := []Op{{Kind: OpCreate, Entity: EntityEntity, Record: metadataID(e.ID, 0), Cells: []Input{
+	ops := []Op{{Kind: OpCreate, Entity: EntityEntity, Record: MetadataID(e.ID, 0), Cells: []Input{
 		{MetaNumber, IntegerValue(int64(e.ID))}, {MetaName, TextValue(e.Name)}, {MetaDefinition, definition(e)}}}}
 	for _, f := range e.Fields {
 		def := *f // e may be live, and read by others
 		def.KindName = f.Kind.String()
-		ops = append(ops, Op{Kind: OpCreate, Entity: EntityField, Record: metadataID(e.ID, f.ID), Cells: []Input{
+		ops = append(ops, Op{Kind: OpCreate, Entity: EntityField, Record: MetadataID(e.ID, f.ID), Cells: []Input{
 			{MetaNumber, IntegerValue(int64(f.ID))}, {MetaName, TextValue(f.Name)}, {MetaDefinition, definition(&def)},
 			{MetaEntity, IntegerValue(int64(e.ID))}}})
 	}

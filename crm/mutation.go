@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 )
 
 // mutationVersion is the first byte of an encoded Mutation.
@@ -332,3 +333,31 @@ func outcomeEnd(b []byte) int {
 	}
 	return at
 }
+
+// Knew notes with each creation up to which Rev its node knew the records then, so that
+// masters can tell who has made a record again from who could not know of the other.
+func (m *Mutation) Knew(rev Rev) {
+	for i := range m.Ops {
+		if op := &m.Ops[i]; op.Kind == OpCreate {
+			op.Seen = Token{Timeline: uint32(m.Timeline), Rev: rev}
+		}
+	}
+}
+
+// Merges reports whether the Mutation merges records.
+func (m *Mutation) Merges() bool {
+	return slices.ContainsFunc(m.Ops, func(op Op) bool { return !op.Merges().IsZero() })
+}
+
+// Draft returns the record that a creation would make, without defaults.
+func (op *Op) Draft() *Record {
+	r := &Record{Entity: op.Entity, ID: op.Record}
+	for _, c := range op.Cells {
+		r.SetCell(Cell{Field: c.Field, Value: c.Value})
+	}
+	return r
+}
+
+// IntentSealAnew is the intent of the edits by which the masters put sealed values under newer
+// keys. Nobody has entered anything by them.
+const IntentSealAnew = "seal.anew"

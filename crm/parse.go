@@ -95,7 +95,7 @@ func (f *Field) parseText(s string) (Value, error) {
 	case Integer:
 		n, err := strconv.ParseInt(strings.ReplaceAll(s, "_", ""), 10, 64)
 		if err != nil {
-			return Value{}, f.invalid("%q is not a whole number", clip(s))
+			return Value{}, f.invalid("%q is not a whole number", Clip(s))
 		}
 		return IntegerValue(n), nil
 	case Decimal:
@@ -161,7 +161,7 @@ func (f *Field) parseBool(s string) (Value, error) {
 	case "false", "no", "n", "0", "off":
 		return BoolValue(false), nil
 	}
-	return Value{}, f.invalid("%q is not yes or no", clip(s))
+	return Value{}, f.invalid("%q is not yes or no", Clip(s))
 }
 
 var dateForms = []string{"2006-01-02", "2006/01/02", "20060102", "2006-01-02 15:04:05", "2006-01-02T15:04:05", "2006-01-02 15:04:05.000", time.RFC3339}
@@ -172,7 +172,7 @@ func (f *Field) parseDate(s string) (Value, error) {
 			return DateValue(t), nil
 		}
 	}
-	return Value{}, f.invalid("%q is not a date; write it as 2026-11-21", clip(s))
+	return Value{}, f.invalid("%q is not a date; write it as 2026-11-21", Clip(s))
 }
 
 func (f *Field) parseInstant(s string) (Value, error) {
@@ -181,7 +181,7 @@ func (f *Field) parseInstant(s string) (Value, error) {
 			return InstantValue(t), nil
 		}
 	}
-	return Value{}, f.invalid("%q is not a date and time; write it as 2026-11-21T09:30:00Z", clip(s))
+	return Value{}, f.invalid("%q is not a date and time; write it as 2026-11-21T09:30:00Z", Clip(s))
 }
 
 func plausible(t time.Time) bool { return t.Year() >= 1000 && t.Year() <= 9999 }
@@ -198,13 +198,13 @@ func (f *Field) parseDecimal(s string) (Value, error) {
 		}
 		groups := strings.Split(strings.TrimLeft(whole, "+-"), ",")
 		if i < 0 && len(groups) == 2 || strings.Contains(num[max(i, 0):], ",") && i >= 0 || slices.ContainsFunc(groups[1:], func(g string) bool { return len(g) != 3 }) {
-			return Value{}, f.invalid("%q: write the number with a point and without thousands marks, as 1265.50", clip(s))
+			return Value{}, f.invalid("%q: write the number with a point and without thousands marks, as 1265.50", Clip(s))
 		}
 		num = strings.ReplaceAll(num, ",", "")
 	}
 	v, ok := parseDecimal(num, currency)
 	if !ok {
-		return Value{}, f.invalid("%q is not a number with at most %d decimals", clip(s), MaxScale)
+		return Value{}, f.invalid("%q is not a number with at most %d decimals", Clip(s), MaxScale)
 	}
 	return v, nil
 }
@@ -280,7 +280,7 @@ func (f *Field) parseJSON(raw json.RawMessage) (Value, error) {
 		}
 		v, ok := parseDecimal(m.Amount, m.Currency)
 		if !ok {
-			return Value{}, f.invalid("amount %q is not a number with at most %d decimals", clip(m.Amount), MaxScale)
+			return Value{}, f.invalid("amount %q is not a number with at most %d decimals", Clip(m.Amount), MaxScale)
 		}
 		return v, nil
 	case raw[0] == '{' && f.Kind == Sealed:
@@ -306,7 +306,7 @@ func (f *Field) parseJSON(raw json.RawMessage) (Value, error) {
 	case (raw[0] == 't' || raw[0] == 'f') && f.Kind == Bool, f.Kind == Integer || f.Kind == Decimal:
 		return f.parseText(string(raw))
 	}
-	return Value{}, f.invalid("%s does not fit a field of kind %s", clip(string(raw)), f.Kind)
+	return Value{}, f.invalid("%s does not fit a field of kind %s", Clip(string(raw)), f.Kind)
 }
 
 func strictJSON(raw []byte, into any) error {
@@ -361,19 +361,19 @@ func (f *Field) checkText(v Value) error {
 func (f *Field) checkShape(v Value) error {
 	switch v.kind {
 	case Choice:
-		return f.checkOption(v.str)
+		return f.CheckOption(v.str)
 	case Choices:
 		if len(v.set) > 256 {
 			return &Error{Code: CodeTooLarge, Item: f.Name, Message: "a set holds at most 256 elements"}
 		}
 		for _, e := range v.set {
-			if err := f.checkOption(e); err != nil {
+			if err := f.CheckOption(e); err != nil {
 				return err
 			}
 		}
 	case Decimal:
 		if v.scale > MaxScale || v.str != "" && !isCurrency(v.str) {
-			return f.invalid("currency %q is not an ISO 4217 code such as EUR", clip(v.str))
+			return f.invalid("currency %q is not an ISO 4217 code such as EUR", Clip(v.str))
 		}
 		if v.str != "" && !f.Money {
 			return f.invalid("the field takes a plain number, without %s", v.str)
@@ -383,17 +383,17 @@ func (f *Field) checkShape(v Value) error {
 	case URL:
 		u, err := url.Parse(v.str)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return f.invalid("%q is not a web address such as https://example.com", clip(v.str))
+			return f.invalid("%q is not a web address such as https://example.com", Clip(v.str))
 		}
 	case Phone:
 		if len(digits(v.str)) < 3 {
-			return f.invalid("%q is not a phone number", clip(v.str))
+			return f.invalid("%q is not a phone number", Clip(v.str))
 		}
 	}
 	return nil
 }
 
-func (f *Field) checkOption(s string) error {
+func (f *Field) CheckOption(s string) error {
 	if len(f.Options) == 0 || slices.ContainsFunc(f.Options, func(o Option) bool { return o.Value == s }) {
 		return nil
 	}
@@ -401,7 +401,7 @@ func (f *Field) checkOption(s string) error {
 	for i, o := range f.Options {
 		names[i] = o.Value
 	}
-	return f.invalid("%q is not one of: %s", clip(s), strings.Join(names, ", "))
+	return f.invalid("%q is not one of: %s", Clip(s), strings.Join(names, ", "))
 }
 
 // checkEmail asks for what every deliverable address has (RFC 5321 §4.1.2
@@ -410,15 +410,15 @@ func (f *Field) checkEmail(s string) error {
 	local, domain, ok := strings.Cut(s, "@")
 	if !ok || local == "" || domain == "" || strings.ContainsAny(s, " \t\r\n<>,;\"") || strings.Contains(domain, "@") ||
 		strings.HasPrefix(domain, ".") || strings.HasSuffix(domain, ".") || len(local) > 64 {
-		return f.invalid("%q is not an e-mail address", clip(s))
+		return f.invalid("%q is not an e-mail address", Clip(s))
 	}
 	return nil
 }
 
-// clip shortens what a message quotes.
-func clip(s string) string {
+// Clip shortens what a message quotes.
+func Clip(s string) string {
 	if len(s) > 60 {
-		return truncate(s, 57) + "…"
+		return Truncate(s, 57) + "…"
 	}
 	return s
 }

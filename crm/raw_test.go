@@ -51,7 +51,7 @@ func genRecord() *rapid.Generator[*Record] {
 			for range c.Value.Set() {
 				c.Elems = append(c.Elems, stamp())
 			}
-			r.set(c)
+			r.SetCell(c)
 		}
 		return r
 	})
@@ -98,10 +98,7 @@ func TestRaw_Damage(t *testing.T) {
 }
 
 func FuzzRaw(f *testing.F) {
-	b := newBook(f)
-	b.decide(f, 1, 1, create(16, rid(1), txt(16, "Acme"), Input{19, ChoicesValue("x", "y")}))
-	b.decide(f, 2, 2, patch(16, rid(1), 1, Input{18, PhoneValue("12345")}))
-	f.Add(AppendRecord(nil, b.records[rid(1)]))
+	f.Add(AppendRecord(nil, sampleRecord()))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		var raw Raw
 		rawErr := raw.Reset(16, rid(1), in)

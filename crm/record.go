@@ -64,8 +64,8 @@ func (r *Record) Clone() *Record {
 	return &c
 }
 
-// set replaces or inserts the cell.
-func (r *Record) set(c Cell) {
+// SetCell replaces or inserts the cell.
+func (r *Record) SetCell(c Cell) {
 	i, ok := slices.BinarySearchFunc(r.Cells, c.Field, func(c Cell, f FieldID) int { return cmp.Compare(c.Field, f) })
 	if ok {
 		r.Cells[i] = c

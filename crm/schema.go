@@ -312,3 +312,14 @@ func (e *Entity) TitleOf(r *Record) string {
 	}
 	return strings.Join(parts, " ")
 }
+
+// Shown returns the fields that people are offered: all but the retired ones, by id.
+func (e *Entity) Shown() []*Field {
+	out := make([]*Field, 0, len(e.Fields))
+	for _, f := range e.Fields {
+		if !f.Retired {
+			out = append(out, f)
+		}
+	}
+	return out
+}

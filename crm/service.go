@@ -36,8 +36,3 @@ func serviceFields() []*Field {
 		field(NodeProgram, "program", "Program", Text).with(longest(400)),
 	}
 }
-
-// acknowledges reports whether a node answers a drain or a restart in this field of its own record.
-func acknowledges(f FieldID) bool {
-	return f == NodeDrained || f == NodeRestarted || f == NodeRestartRefusal || f == NodeProgram
-}

@@ -22,12 +22,6 @@ func (s Stamp) SeenBy(node NodeID, t Token) bool {
 	return s.Rev <= t.Rev || s.Node == node && s.Seq <= t.Seq
 }
 
-// concurrentOrder orders two edits of one field neither of which saw the
-// other: effective time, then node, then seq, so that all nodes agree.
-func concurrentOrder(a, b Stamp) int {
-	return cmp.Or(cmp.Compare(a.HLC, b.HLC), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Seq, b.Seq))
-}
-
 func compareStamps(a, b Stamp) int {
 	return cmp.Or(cmp.Compare(b.Rev, a.Rev), cmp.Compare(b.HLC, a.HLC), cmp.Compare(b.Node, a.Node),
 		cmp.Compare(b.Seq, a.Seq), cmp.Compare(b.Actor, a.Actor))

@@ -211,7 +211,7 @@ func mergeEntity() *Entity {
 	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges", Home: HomeRoot, System: true, Title: []string{"title"}, Fields: []*Field{
 		field(MergeEntity, "of", "Entity", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
 		field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
-		field(MergeStatus, "status", "Status", Choice).with(required).with(options(statusMerged, statusUndone)),
+		field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
 		field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMoved, "moved", "Moved", Text)}}
 }
 

@@ -110,7 +110,7 @@ func ParseToken(s string) (Token, error) {
 	if ok && t.String() == s {
 		return t, nil
 	}
-	return Token{}, &Error{Code: CodeInvalid, Item: "token", Message: fmt.Sprintf("%q is not a record token such as 1z141z3-1204; take the one that a read of the record shows", clip(s))}
+	return Token{}, &Error{Code: CodeInvalid, Item: "token", Message: fmt.Sprintf("%q is not a record token such as 1z141z3-1204; take the one that a read of the record shows", Clip(s))}
 }
 
 func parseToken(s string) (Token, bool) {

@@ -82,7 +82,7 @@ func (u *undoing) turn(s Step) {
 	case deleted != u.now.Deleted:
 	case u.now.Stamp != s.Stamp:
 		u.leave(0, u.now.Stamp, "")
-	case deleted && !into.IsZero() && u.merge.Cell(goneCells+FieldCreatedAt).by(s):
+	case deleted && !into.IsZero() && u.merge.Cell(GoneCells+FieldCreatedAt).by(s):
 		u.op(OpRestore) // the masters knew it already, and had merged it when it was made
 		u.op(OpDelete)
 	case deleted:
@@ -132,7 +132,7 @@ func (u *undoing) unchange(s Step) {
 			u.op(OpSetRemove, Input{f.ID, ChoicesValue(added...)})
 		}
 	case f.Rule() == Counter:
-		if delta, ok := Add(s.From, s.To.negative()); ok {
+		if delta, ok := Add(s.From, s.To.Negate()); ok {
 			u.op(OpCounterAdd, Input{f.ID, delta})
 		}
 	case now.Stamp != s.Stamp:

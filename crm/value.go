@@ -2,6 +2,7 @@ package crm
 
 import (
 	"cmp"
+	"math"
 	"math/big"
 	"slices"
 	"strings"
@@ -160,6 +161,10 @@ func (v Value) Str() string {
 	return ""
 }
 
+// Len returns the size in bytes of the text, file, ciphertext, link, address or currency in v.
+// The elements of a set are not counted.
+func (v Value) Len() int { return len(v.str) }
+
 // Sealed returns the bytes of a sealed value, else nil. They belong to the caller.
 func (v Value) Sealed() []byte {
 	if v.kind != Sealed {
@@ -311,3 +316,50 @@ func (v Value) Rat() *big.Rat {
 }
 
 var pow10 = [...]int64{1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9}
+
+// Comparable reports whether v and w are not null, of one kind and, if they are amounts, of one
+// currency, so that [Compare] orders them by magnitude. Texts are comparable only if they are equal.
+func Comparable(v, w Value) bool { return v.kind == w.kind && v.str == w.str && !v.IsNull() }
+
+// ElemStamps returns the [Cell.Elems] of a value that one edit has set whole: s for each element of a
+// set, and nil for any other value.
+func ElemStamps(v Value, s Stamp) []Stamp {
+	if v.kind != Choices || len(v.set) == 0 {
+		return nil
+	}
+	return slices.Repeat([]Stamp{s}, len(v.set))
+}
+
+// Add returns v + w for integers, and for decimals of one currency. A Null
+// counts as zero. It reports false if the kinds or currencies differ or the sum
+// does not fit.
+func Add(v, w Value) (Value, bool) {
+	if v.IsNull() {
+		return w, true
+	}
+	if v.kind != w.kind || v.str != w.str || v.kind != Integer && v.kind != Decimal {
+		return Value{}, false
+	}
+	scale := max(v.scale, w.scale)
+	a, okA := mulInt(v.num, pow10[scale-v.scale])
+	b, okB := mulInt(w.num, pow10[scale-w.scale])
+	sum := a + b
+	if !okA || !okB || b > 0 && sum < a || b < 0 && sum > a {
+		return Value{}, false
+	}
+	return Value{kind: v.kind, num: sum, scale: scale, str: v.str}, true
+}
+
+// Negate returns -v of a number.
+func (v Value) Negate() Value {
+	v.num = -v.num
+	return v
+}
+
+func mulInt(a, b int64) (int64, bool) {
+	p := a * b
+	if a != 0 && (p/a != b || a == -1 && b == math.MinInt64) {
+		return 0, false
+	}
+	return p, true
+}

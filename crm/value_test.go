@@ -174,10 +174,7 @@ func TestRecordID(t *testing.T) {
 }
 
 func FuzzDecodeRecord(f *testing.F) {
-	b := newBook(f)
-	b.decide(f, 1, 1, create(16, rid(1), txt(16, "Acme"), Input{19, ChoicesValue("x", "y")}))
-	b.decide(f, 2, 2, patch(16, rid(1), 1, Input{18, PhoneValue("12345")}))
-	f.Add(AppendRecord(nil, b.records[rid(1)]))
+	f.Add(AppendRecord(nil, sampleRecord()))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		r, err := DecodeRecord(16, rid(1), in)
 		if err != nil {

@@ -105,3 +105,15 @@ type Change struct {
 	Deleted bool
 	Left    bool // it left the territories this node holds
 }
+
+// A Decision is the verdict on a Mutation and what it writes.
+type Decision struct {
+	Outcome Outcome
+	Writes  []*Record        // new states, each record once, in order of first touch
+	Refused []Refusal        // creations that will never be
+	Numbers map[string]int64 // by series, the last document number that it issues: see Env.LastNumber
+}
+
+// A Refusal ties a record that was never created to the attention record that
+// says why, so that later edits of it can be shown under it.
+type Refusal struct{ Record, Attention RecordID }

@@ -67,12 +67,3 @@ func DecodeWithheld(b []byte) (Withheld, error) {
 	}
 	return w, nil
 }
-
-// DecideWithheld is [Decide] for a Withheld: always a rejection, with a note on
-// the attention list of the author's home. Who the author was and what the edit
-// changed is not known any more.
-func DecideWithheld(v View, w Withheld, env Env) (Decision, error) {
-	d := newDecider(v, &Mutation{Node: w.Node, Incarnation: w.Incarnation, Seq: w.Seq, Prev: w.Prev}, env)
-	why := "no master had it, and its content is gone from its branch: it was purged, or its bytes were damaged; make the edit anew if it still matters"
-	return d.rejected(&rejection{why: Error{Code: CodeWithheld, Item: fmt.Sprintf("edit %d of node %d", w.Seq, w.Node), Message: why}})
-}

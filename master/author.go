@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/meter"
@@ -127,7 +128,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		if mut.Ops, err = derive.Priced(tx, mut.Ops, now); err != nil {
 			return err
 		}
-		dec, err = crm.Decide(tx, mut, crm.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Business: rule.Business{}})
+		dec, err = decide.Decide(tx, mut, decide.Env{Rev: head + 1, HLC: now, Site: m.id.Site, Home: crm.HeadOffice, Admin: true, Lineage: lineage, Business: rule.Business{}})
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
@@ -28,8 +29,8 @@ type site struct {
 }
 
 // env is what a decision on a Mutation of the member depends on besides records.
-func (w *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e crm.Env, err error) {
-	e = crm.Env{Rev: rev, HLC: hlc, Site: w.site, Home: w.home, Writable: w.writable, Admin: w.master}
+func (w *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e decide.Env, err error) {
+	e = decide.Env{Rev: rev, HLC: hlc, Site: w.site, Home: w.home, Writable: w.writable, Admin: w.master}
 	if w.master {
 		e.LastNumber = func(of *crm.Entity, f *crm.Field) (int64, error) { return lastNumber(tx, of, f) }
 	}

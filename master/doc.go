@@ -3,7 +3,7 @@
 //
 // The way of an edit through a master:
 //
-//	session → upstream → propose → Raft → FSM.push → crm.Decide → store
+//	session → upstream → propose → Raft → FSM.push → decide.Decide → store
 //	             ↘ session.Link, on a master that does not lead
 //	store → commit to bbolt → session → replica
 //

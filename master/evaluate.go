@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -231,7 +232,7 @@ func (f *FSM) put(dec crm.Decision) error {
 
 // safeDecide turns a panic into a rejection: a bug must not stop the node's
 // queue, nor every master that replays the log. The bytes are kept.
-func (f *FSM) safeDecide(m *mutation, env crm.Env) (dec crm.Decision, err error) {
+func (f *FSM) safeDecide(m *mutation, env decide.Env) (dec crm.Decision, err error) {
 	defer func() {
 		what := recover()
 		if what == nil {
@@ -248,14 +249,14 @@ func (f *FSM) safeDecide(m *mutation, env crm.Env) (dec crm.Decision, err error)
 	case m.poison:
 		return f.rejectPoison(m, env)
 	case m.withheld != nil:
-		return crm.DecideWithheld(f.tx, *m.withheld, env)
+		return decide.DecideWithheld(f.tx, *m.withheld, env)
 	}
 	return f.decide(f.tx, m.Mutation, env)
 }
 
 // rejectPoison rejects a Mutation that a master's process did not survive, and
 // keeps its bytes.
-func (f *FSM) rejectPoison(m *mutation, env crm.Env) (crm.Decision, error) {
+func (f *FSM) rejectPoison(m *mutation, env decide.Env) (crm.Decision, error) {
 	f.cfg.Logger.Error("an edit brings down the masters that judge it; it is rejected and kept", "node", m.Node, "seq", m.Seq)
 	if f.cfg.Observe.Panicked != nil {
 		f.cfg.Observe.Panicked(m.Node, m.Seq, crm.CodePoison)
@@ -264,15 +265,15 @@ func (f *FSM) rejectPoison(m *mutation, env crm.Env) (crm.Decision, error) {
 		return crm.Decision{}, err
 	}
 	if m.bare {
-		return rejection(f.tx.Schema(), m.Mutation, env, crm.CodePoison, crm.PoisonAdvice), nil
+		return rejection(f.tx.Schema(), m.Mutation, env, crm.CodePoison, decide.PoisonAdvice), nil
 	}
-	return crm.DecidePoison(f.tx, m.Mutation, env)
+	return decide.DecidePoison(f.tx, m.Mutation, env)
 }
 
 func quarantineName(n crm.NodeID, s crm.Seq) string { return fmt.Sprintf("quarantine/%d/%d", n, s) }
 
-// rejection rejects m for a reason that crm.Decide does not know.
-func rejection(schema *crm.Schema, m *crm.Mutation, env crm.Env, code crm.Code, message string) crm.Decision {
+// rejection rejects m for a reason that decide.Decide does not know.
+func rejection(schema *crm.Schema, m *crm.Mutation, env decide.Env, code crm.Code, message string) crm.Decision {
 	sum := sha256.Sum256(fmt.Appendf(nil, "tradepost rejection v1 %d %d", m.Node, m.Seq))
 	note := &crm.Record{Entity: crm.EntityAttention, ID: madeID(sum), Territory: env.Home, Schema: schema.Version, Entered: env.Rev,
 		Stamp: crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -79,7 +80,7 @@ func (c FSMConfig) withDefaults() FSMConfig {
 type FSM struct {
 	cfg    FSMConfig
 	data   *store.DB
-	decide func(crm.View, *crm.Mutation, crm.Env) (crm.Decision, error) // crm.Decide; tests make it panic
+	decide func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) // decide.Decide; tests make it panic
 
 	marked    chan mark     // marks as they are reached; dropped when nobody takes them
 	evaluated atomic.Uint64 // the last Rev decided
@@ -148,7 +149,7 @@ func OpenFSM(cfg FSMConfig) (*FSM, error) {
 
 // loadFSM is OpenFSM of a file that is open.
 func loadFSM(cfg FSMConfig, data *store.DB) (*FSM, error) {
-	f := &FSM{cfg: cfg.withDefaults(), data: data, decide: crm.Decide, marked: make(chan mark, 4), state: published{changed: make(chan struct{})}}
+	f := &FSM{cfg: cfg.withDefaults(), data: data, decide: decide.Decide, marked: make(chan mark, 4), state: published{changed: make(chan struct{})}}
 	return f, f.load()
 }
 

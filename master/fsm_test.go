@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -356,11 +357,11 @@ func TestFSM_KeepsAMutationWhoseDecisionPanics(t *testing.T) {
 	b := newBench(t)
 	var told []crm.Seq
 	b.cfg.Observe.Panicked = func(_ crm.NodeID, seq crm.Seq, _ any) { told = append(told, seq) }
-	b.decide = func(v crm.View, m *crm.Mutation, env crm.Env) (crm.Decision, error) {
+	b.decide = func(v crm.View, m *crm.Mutation, env decide.Env) (crm.Decision, error) {
 		if m.Seq == 2 {
 			panic("a bug")
 		}
-		return crm.Decide(v, m, env)
+		return decide.Decide(v, m, env)
 	}
 	c := first()
 	poison := territoryOp("poison")

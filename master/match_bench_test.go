@@ -8,6 +8,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -26,11 +27,11 @@ func BenchmarkImportedContacts(b *testing.B) {
 					b.Fatal(err)
 				}
 				defer fsm.Close()
-				fsm.decide = func(v crm.View, m *crm.Mutation, env crm.Env) (crm.Decision, error) {
+				fsm.decide = func(v crm.View, m *crm.Mutation, env decide.Env) (crm.Decision, error) {
 					if !look {
 						env.Matcher = nil
 					}
-					return crm.Decide(v, m, env)
+					return decide.Decide(v, m, env)
 				}
 				w, index := first(), uint64(0)
 				apply := func(e Entry) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -46,9 +47,9 @@ type rehearsal struct {
 	db      *store.DB
 	rosters *syncserver.Rosters
 	log     *slog.Logger
-	decide  func(crm.View, *crm.Mutation, crm.Env) (crm.Decision, error) // crm.Decide; tests end the process in it
-	limit   time.Duration                                                // of one decision
-	fatal   func(error)                                                  // ends the process, not at once
+	decide  func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) // decide.Decide; tests end the process in it
+	limit   time.Duration                                                   // of one decision
+	fatal   func(error)                                                     // ends the process, not at once
 
 	mu        sync.Mutex // protects the rest; held while a Mutation is under way
 	late      bool       // a decision went over the limit: the suspects stay as they are until the process has ended
@@ -65,7 +66,7 @@ func openRehearsal(dir string, db *store.DB, rosters *syncserver.Rosters, log *s
 	for _, k := range s.known {
 		log.Warn("this master has ended while it judged an edit", "node", k.node, "seq", k.seq, "times", k.times)
 	}
-	return &rehearsal{db: db, rosters: rosters, log: log, decide: crm.Decide, limit: judgeLimit, fatal: fatal, suspects: s}, nil
+	return &rehearsal{db: db, rosters: rosters, log: log, decide: decide.Decide, limit: judgeLimit, fatal: fatal, suspects: s}, nil
 }
 
 func (r *rehearsal) close() error { return r.suspects.close() }
@@ -189,7 +190,7 @@ func (r *rehearsal) rehearse(t *trial, raw []byte) (mark byte, err error) {
 		return 0, err
 	}
 	if times >= poisonAfter {
-		r.try(t, m, env, crm.DecidePoison)
+		r.try(t, m, env, decide.DecidePoison)
 		return poisonMark, nil
 	}
 	r.try(t, m, env, r.decide)
@@ -198,7 +199,7 @@ func (r *rehearsal) rehearse(t *trial, raw []byte) (mark byte, err error) {
 
 // try decides and keeps what would be written. What becomes of it counts when it
 // is logged: also a panic, and an error of the store.
-func (r *rehearsal) try(t *trial, m *mutation, env crm.Env, decide func(crm.View, *crm.Mutation, crm.Env) (crm.Decision, error)) {
+func (r *rehearsal) try(t *trial, m *mutation, env decide.Env, apply func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error)) {
 	limit := time.AfterFunc(r.limit, func() {
 		r.fatal(&crm.Error{Code: crm.CodePoison, Op: "judge edits on trial", Item: m.item(), Message: fmt.Sprintf("it has taken %v and holds up all others", r.limit)})
 	})
@@ -208,7 +209,7 @@ func (r *rehearsal) try(t *trial, m *mutation, env crm.Env, decide func(crm.View
 			r.log.Warn("an edit's rehearsal panicked", "node", m.Node, "seq", m.Seq, "panic", what)
 		}
 	}()
-	dec, err := decide(t, m.Mutation, env)
+	dec, err := apply(t, m.Mutation, env)
 	if err != nil {
 		return
 	}

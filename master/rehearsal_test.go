@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
@@ -36,11 +37,11 @@ func newCrashSite(t *testing.T, poison ...crm.Seq) *crashSite {
 		c.poison[s] = true
 	}
 	for _, b := range []*bench{c.bench, c.follower} {
-		b.decide = func(v crm.View, m *crm.Mutation, e crm.Env) (crm.Decision, error) {
+		b.decide = func(v crm.View, m *crm.Mutation, e decide.Env) (crm.Decision, error) {
 			if c.poison[m.Seq] {
 				t.Errorf("edit %d was logged and judged", m.Seq)
 			}
-			return crm.Decide(v, m, e)
+			return decide.Decide(v, m, e)
 		}
 	}
 	c.log(ActivateEntry{Level: uint64(current)}) // commits the founding entries, which a rehearsal reads
@@ -80,14 +81,14 @@ func (c *crashSite) live() (survived bool) {
 			c.t.Error(err)
 		}
 	}()
-	r.decide = func(v crm.View, m *crm.Mutation, e crm.Env) (crm.Decision, error) {
+	r.decide = func(v crm.View, m *crm.Mutation, e decide.Env) (crm.Decision, error) {
 		if c.poison[m.Seq] {
 			if c.endless {
 				<-ended
 			}
 			runtime.Goexit() // nothing recovers from it, as nothing does from an overflowing stack
 		}
-		return crm.Decide(v, m, e)
+		return decide.Decide(v, m, e)
 	}
 	var process sync.WaitGroup
 	defer process.Wait()
@@ -180,9 +181,9 @@ func TestRehearsal_ALateDecisionIsBlamedToo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.decide = func(v crm.View, m *crm.Mutation, e crm.Env) (crm.Decision, error) {
+		r.decide = func(v crm.View, m *crm.Mutation, e decide.Env) (crm.Decision, error) {
 			time.Sleep(judgeLimit + time.Second)
-			return crm.Decide(v, m, e)
+			return decide.Decide(v, m, e)
 		}
 		s := syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{w.mutation(territoryOp("a")), w.mutation(territoryOp("b"))}}
 		for range 2 {
@@ -278,8 +279,8 @@ func TestRehearsal_SequelsSeeWhatWentBefore(t *testing.T) {
 	}
 	defer r.close()
 	var got []crm.OutcomeKind
-	r.decide = func(v crm.View, m *crm.Mutation, e crm.Env) (crm.Decision, error) {
-		dec, err := crm.Decide(v, m, e)
+	r.decide = func(v crm.View, m *crm.Mutation, e decide.Env) (crm.Decision, error) {
+		dec, err := decide.Decide(v, m, e)
 		got = append(got, dec.Outcome.Kind)
 		return dec, err
 	}
@@ -299,7 +300,7 @@ func TestRehearsal_PanicsAreNoCrash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.decide = func(crm.View, *crm.Mutation, crm.Env) (crm.Decision, error) { panic("a bug") }
+	r.decide = func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) { panic("a bug") }
 	s := syncserver.Submission{Node: 1, Incarnation: 1, First: 1, Mutations: [][]byte{first().mutation(territoryOp("a"))}}
 	part, rest, err := r.first(s, 1)
 	if err != nil || len(part.Mutations) != 1 || len(rest.Mutations) != 0 || part.Mutations[0][0] >= bareMark {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // An author is what the site may write, as far as this node knows. The master
@@ -55,6 +56,6 @@ func (a *author) add(t crm.TerritoryID, granted bool) {
 func (a author) writable(t crm.TerritoryID) bool { return slices.Contains(a.holds, t) }
 
 // env returns the circumstances of a Mutation that no master has decided.
-func (a author) env(at crm.HLC) crm.Env {
-	return crm.Env{Rev: crm.Pending, HLC: at, Site: a.site, Home: a.home, Writable: a.writable}
+func (a author) env(at crm.HLC) decide.Env {
+	return decide.Env{Rev: crm.Pending, HLC: at, Site: a.site, Home: a.home, Writable: a.writable}
 }

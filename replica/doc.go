@@ -22,7 +22,7 @@
 //   - The base moves from one prefix of the master's order to the next in one
 //     transaction that also holds the Cursor and the highest decided Seq, and
 //     only if every territory's digest is the master's.
-//   - The overlay is derived: it is what [crm.Decide] makes of the outbox over
+//   - The overlay is derived: it is what [decide.Decide] makes of the outbox over
 //     the base, in order of Seq. A crash between the base's transaction and the
 //     journal's is repaired by Open.
 //   - The Cursor never goes back within a timeline.

@@ -13,13 +13,14 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
 // The scripted master: it speaks real frames over net.Pipe, decides with
-// crm.Decide into a real base file, and can be told to misbehave.
+// decide.Decide into a real base file, and can be told to misbehave.
 type scripted struct {
 	tb       testing.TB
 	db       *store.DB
@@ -120,7 +121,7 @@ func (m *scripted) decide(mut *crm.Mutation, raw []byte, admin bool) (o crm.Outc
 		if err != nil {
 			return err
 		}
-		env := crm.Env{Rev: rev + 1, HLC: mut.HLC, Home: crm.HeadOffice, Admin: admin, Business: rule.Business{}}
+		env := decide.Env{Rev: rev + 1, HLC: mut.HLC, Home: crm.HeadOffice, Admin: admin, Business: rule.Business{}}
 		if env.Lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
@@ -174,16 +175,16 @@ func readPushed(raw []byte) (*crm.Mutation, error) {
 }
 
 // judge decides a Mutation and returns the chain hash after it.
-func judge(tx *store.Tx, mut *crm.Mutation, raw []byte, env crm.Env) (crm.Decision, crm.ChainHash, error) {
+func judge(tx *store.Tx, mut *crm.Mutation, raw []byte, env decide.Env) (crm.Decision, crm.ChainHash, error) {
 	if !crm.IsWithheld(raw) {
-		dec, err := crm.Decide(tx, mut, env)
+		dec, err := decide.Decide(tx, mut, env)
 		return dec, crm.Chain(mut.Prev, raw), err
 	}
 	w, err := crm.DecodeWithheld(raw)
 	if err != nil {
 		return crm.Decision{}, crm.ChainHash{}, err
 	}
-	dec, err := crm.DecideWithheld(tx, w, env)
+	dec, err := decide.DecideWithheld(tx, w, env)
 	return dec, w.After, err
 }
 

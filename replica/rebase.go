@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -42,7 +43,7 @@ func (f *folder) decide(m *crm.Mutation) (crm.Decision, error) {
 	}
 	env := f.author.env(m.HLC)
 	env.Lineage, env.Business = f.lineage, rule.Business{}
-	return crm.Decide(f.view, m, env)
+	return decide.Decide(f.view, m, env)
 }
 
 // overlay keeps what the Mutation makes of the records, and the traces of the

@@ -14,6 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 	"github.com/tradepost-crm/tradepost/store"
@@ -80,7 +81,7 @@ func (o *office) Commit(_ context.Context, req crm.Request) (crm.Receipt, error)
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Lineage: lineage})
+		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Lineage: lineage})
 		if err != nil {
 			return err
 		}

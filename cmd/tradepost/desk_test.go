@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -221,14 +222,14 @@ func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err er
 	m := req.Mutation(deskNode, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	err = d.base.View(func(tx *store.Tx) error {
-		dec, err = crm.Decide(tx, m, d.env(crm.Pending, m.HLC))
+		dec, err = decide.Decide(tx, m, d.env(crm.Pending, m.HLC))
 		return err
 	})
 	return dec, err
 }
 
-func (d *desk) env(rev crm.Rev, at crm.HLC) crm.Env {
-	return crm.Env{Rev: rev, HLC: at, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
+func (d *desk) env(rev crm.Rev, at crm.HLC) decide.Env {
+	return decide.Env{Rev: rev, HLC: at, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
 }
 
 // far takes an edit whose author had not seen what this desk shows.
@@ -253,7 +254,7 @@ func (d *desk) decide(node crm.NodeID, req crm.Request) (crm.Outcome, error) {
 		if err != nil {
 			return err
 		}
-		if dec, err = crm.Decide(tx, m, d.env(rev+1, m.HLC)); err != nil {
+		if dec, err = decide.Decide(tx, m, d.env(rev+1, m.HLC)); err != nil {
 			return err
 		}
 		if o := dec.Outcome; o.Kind == crm.Rejected {

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -20,7 +21,7 @@ type office struct {
 	testing.TB
 	db  *store.DB
 	seq crm.Seq
-	env crm.Env
+	env decide.Env
 }
 
 type fields map[string]any
@@ -32,7 +33,7 @@ func newOffice(tb testing.TB) *office {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { db.Close() })
-	o := &office{TB: tb, db: db, env: crm.Env{Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}}}
+	o := &office{TB: tb, db: db, env: decide.Env{Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}}}
 	for _, req := range append(catalog.Requests("cluster"), catalog.Roles("cluster")...) {
 		o.accepted(o.decide("cluster", 0, req.Ops...))
 	}
@@ -78,7 +79,7 @@ func (o *office) decide(actor string, known crm.Rev, ops ...crm.Op) (out crm.Out
 		}
 		env := o.env
 		env.Rev, env.HLC = rev+1, crm.NewHLC(int64(o.seq)*1000)
-		dec, err := crm.Decide(tx, m, env)
+		dec, err := decide.Decide(tx, m, env)
 		out = dec.Outcome
 		for _, r := range dec.Writes {
 			if err == nil {

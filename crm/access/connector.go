@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // Bounds of connectors, in days.
@@ -107,7 +108,7 @@ func (s *Sight) knowConnector() ([]string, error) {
 }
 
 // checkConnectors judges the connectors that the Mutation writes.
-func checkConnectors(d *crm.Draft) error {
+func checkConnectors(d *decide.Draft) error {
 	for _, now := range d.Changes() {
 		if now.Entity != crm.EntityConnector || now.Deleted {
 			continue
@@ -119,7 +120,7 @@ func checkConnectors(d *crm.Draft) error {
 	return nil
 }
 
-func wrongConnector(d *crm.Draft, r *crm.Record) *crm.Error {
+func wrongConnector(d *decide.Draft, r *crm.Record) *crm.Error {
 	invalid := func(item, format string, args ...any) *crm.Error {
 		return &crm.Error{Code: crm.CodeInvalid, Item: item, Message: fmt.Sprintf(format, args...)}
 	}

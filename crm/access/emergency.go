@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // EmergencyOf returns the emergency in which the actor has a role now, nil if there is none.
@@ -24,7 +25,7 @@ func EmergencyOf(v crm.View, actor string, now time.Time) (*crm.Record, error) {
 
 // checkEmergencies judges the emergencies that the Mutation writes: they are short, for a role that
 // there is, and approved by somebody else, unless their branch was cut off.
-func checkEmergencies(d *crm.Draft) error {
+func checkEmergencies(d *decide.Draft) error {
 	m := d.Mutation()
 	for was, now := range d.Changes() {
 		if now.Entity != crm.EntityEmergency || now.Deleted {

@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // Tells reports whether the author of an edit may be told of a record that is in its way.
-func Tells(d *crm.Draft, r *crm.Record) (bool, error) {
+func Tells(d *decide.Draft, r *crm.Record) (bool, error) {
 	s, err := At(d.Before(), d.Mutation().Actor, d.Now().Time())
 	if s == nil || err != nil {
 		return err == nil, err
@@ -20,8 +21,8 @@ func Tells(d *crm.Draft, r *crm.Record) (bool, error) {
 // Judge refuses an edit that its author may not make. What follows from the edit, as the total
 // of an order from its lines, nobody needs a right for. Where the masters refuse what the
 // author's branch has allowed, because it knew older rights, the edit is parked.
-func Judge(d *crm.Draft) error {
-	for _, check := range []func(*crm.Draft) error{checkRights, checkLeases, checkConnectors, checkEmergencies, checkReach} {
+func Judge(d *decide.Draft) error {
+	for _, check := range []func(*decide.Draft) error{checkRights, checkLeases, checkConnectors, checkEmergencies, checkReach} {
 		if err := check(d); err != nil {
 			return err
 		}
@@ -51,7 +52,7 @@ func (s *Sight) Permit(ops []crm.Op) error {
 }
 
 // judge returns the error of an op that the actor may not do, once all ops are done.
-func (s *Sight) judge(d *crm.Draft, op *crm.Op) error {
+func (s *Sight) judge(d *decide.Draft, op *crm.Op) error {
 	r, why, err := s.fault(op, d.Record)
 	if why == nil && err == nil && !op.Merges().IsZero() {
 		r, why, err = s.carried(d, op)
@@ -112,7 +113,7 @@ func (s *Sight) fault(op *crm.Op, made func(crm.EntityID, crm.RecordID) (*crm.Re
 }
 
 // carried refuses a merge that gives the record that stays what the actor may not enter there.
-func (s *Sight) carried(d *crm.Draft, op *crm.Op) (*crm.Record, *crm.Error, error) {
+func (s *Sight) carried(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.Error, error) {
 	was, err := s.subject(&crm.Op{Entity: op.Entity, Record: op.Merges()})
 	if was == nil || err != nil {
 		return nil, nil, err
@@ -211,7 +212,7 @@ func describe(e *crm.Entity, l Level) string {
 }
 
 // refuse ends the Mutation. A branch that let it pass may have known less than the masters do.
-func (s *Sight) refuse(d *crm.Draft, r *crm.Record, why *crm.Error) error {
+func (s *Sight) refuse(d *decide.Draft, r *crm.Record, why *crm.Error) error {
 	if d.Hoped() || d.AtHeadOffice() {
 		return d.Refuse(why)
 	}
@@ -220,7 +221,7 @@ func (s *Sight) refuse(d *crm.Draft, r *crm.Record, why *crm.Error) error {
 
 // checkRights judges the rights that the Mutation writes: there is one for a role and an
 // entity, and it names what there is.
-func checkRights(d *crm.Draft) error {
+func checkRights(d *decide.Draft) error {
 	for _, now := range d.Changes() {
 		if now.Entity != crm.EntityRight || now.Deleted {
 			continue

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // Bounds of the hours for which a site that is cut off may rely on the rights it has.
@@ -13,7 +14,7 @@ const (
 )
 
 // checkLeases judges what the Mutation says of how long sites may rely on their rights.
-func checkLeases(d *crm.Draft) error {
+func checkLeases(d *decide.Draft) error {
 	for _, now := range d.Changes() {
 		hours := now.Value(crm.SiteLeaseHours)
 		if now.Entity == crm.EntitySite && !hours.IsNull() && (hours.Int() < MinLeaseHours || hours.Int() > MaxLeaseHours) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // checkReach keeps a branch's machine to its branch. The masters know which machine an edit comes
@@ -11,7 +12,7 @@ import (
 // would carry him further is therefore done at a master: to give a user rights or his address, to
 // change how people of other sites and those with all rights sign in, and to approve all rights in
 // an emergency.
-func checkReach(d *crm.Draft) error {
+func checkReach(d *decide.Draft) error {
 	if d.AtHeadOffice() {
 		return nil
 	}
@@ -55,7 +56,7 @@ func givesRights(e *crm.Entity, was, now *crm.Record) bool {
 		had, has := was.Value(f.ID), now.Value(f.ID)
 		switch name { // anybody may be put out, and nobody back in
 		case "signed_out":
-			return false // crm.Decide lets it move forward only
+			return false // decide.Decide lets it move forward only
 		case "active":
 			return has.Bool() && !had.Bool()
 		}
@@ -65,7 +66,7 @@ func givesRights(e *crm.Entity, was, now *crm.Record) bool {
 
 // opensElsewhere reports whether the credential lets in somebody who works at another site, or who
 // has all rights.
-func opensElsewhere(d *crm.Draft, credential *crm.Record) (bool, error) {
+func opensElsewhere(d *decide.Draft, credential *crm.Record) (bool, error) {
 	id, err := crm.ParseRecordID(credential.Value(crm.CredentialUser).Str())
 	if err != nil {
 		return true, nil
@@ -85,6 +86,6 @@ func opensElsewhere(d *crm.Draft, credential *crm.Record) (bool, error) {
 }
 
 // opens reports whether the roles together leave nothing closed.
-func opens(d *crm.Draft, names ...string) bool {
+func opens(d *decide.Draft, names ...string) bool {
 	return len(names) > 0 && rolesOf(d.Schema(), slices.Sorted(slices.Values(names)), Read).open
 }

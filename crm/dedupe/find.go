@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A Matcher merges what is beyond doubt one, and suggests what is likely. Masters decide by all
@@ -14,16 +15,16 @@ import (
 type Matcher struct{}
 
 // Match is [Find] among those that may be meant.
-func (Matcher) Match(d *crm.Draft, r *crm.Record, may func(*crm.Record) bool) ([]crm.Match, error) {
+func (Matcher) Match(d *decide.Draft, r *crm.Record, may func(*crm.Record) bool) ([]decide.Match, error) {
 	found, err := find(d, r, may)
-	out := make([]crm.Match, 0, len(found))
+	out := make([]decide.Match, 0, len(found))
 	for _, f := range found {
-		out = append(out, crm.Match{Record: f.Record, Sure: f.Sure, Why: strings.Join(f.Reasons, ", ")})
+		out = append(out, decide.Match{Record: f.Record, Sure: f.Sure, Why: strings.Join(f.Reasons, ", ")})
 	}
 	return out, err
 }
 
-// A Book is where records are looked up: a [crm.Draft] or a store's Reader.
+// A Book is where records are looked up: a [decide.Draft] or a store's Reader.
 type Book interface {
 	Schema() *crm.Schema
 	// Having yields the live records whose indexed field has the value.

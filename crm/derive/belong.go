@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // about are the links that say whose record it is where it names no account, the first
@@ -23,7 +24,7 @@ func (e entity) belongs() bool {
 // belong has what happened with a person, an opportunity, a case or a lead belong to
 // their account, and what happened with a lead also once the lead is converted. Until
 // then it is where the lead is.
-func belong(d *crm.Draft) error {
+func belong(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		var err error
@@ -47,7 +48,7 @@ func belong(d *crm.Draft) error {
 
 // findCustomer sets the account of a record that names none, or got it from somebody whom
 // it is not about after all.
-func (e entity) findCustomer(d *crm.Draft, was, r *crm.Record) error {
+func (e entity) findCustomer(d *decide.Draft, was, r *crm.Record) error {
 	if !e.parent(r).IsZero() && !e.corrected(was, r) {
 		return nil
 	}
@@ -77,7 +78,7 @@ func (e entity) corrected(was, now *crm.Record) bool {
 }
 
 // follow gives r the account of another record, and reports whether there is one.
-func (e entity) follow(d *crm.Draft, r *crm.Record, at entity, other *crm.Record) (bool, error) {
+func (e entity) follow(d *decide.Draft, r *crm.Record, at entity, other *crm.Record) (bool, error) {
 	name := "account"
 	if at.name() == "lead" {
 		name = "converted_account"
@@ -105,7 +106,7 @@ func (e entity) follow(d *crm.Draft, r *crm.Record, at entity, other *crm.Record
 }
 
 // bringAlong gives what happened with a lead to the account that it has become.
-func (e entity) bringAlong(d *crm.Draft, lead *crm.Record) error {
+func (e entity) bringAlong(d *decide.Draft, lead *crm.Record) error {
 	e.put(d, lead, "converted_at", crm.InstantMillis(d.Now().Millis()))
 	var all []*crm.Record
 	for r, err := range d.Under(lead.ID) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -87,7 +88,7 @@ func TestBusiness_ALeadWithTooMuchHistory(t *testing.T) {
 	o.must(o.do("create lead/rui last_name=Costa"))
 	o.view(func(tx *store.Tx) {
 		m := &crm.Mutation{Node: 1, Seq: 1 << 20, Actor: "ana", Ops: []crm.Op{o.op("edit lead/rui converted_account=acme")}}
-		dec, err := crm.Decide(crowded{tx, crm.MaxMerged + 1}, m, crm.Env{Rev: 1 << 20, HLC: 1, Home: crm.FirstTerritory, Business: o.rules})
+		dec, err := decide.Decide(crowded{tx, crm.MaxMerged + 1}, m, decide.Env{Rev: 1 << 20, HLC: 1, Home: crm.FirstTerritory, Business: o.rules})
 		if err != nil {
 			t.Fatal(err)
 		}

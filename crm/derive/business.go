@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // Business is what follows from sales documents, their lines, payments and credit
@@ -11,7 +12,7 @@ import (
 // schema lacks, or that is of another kind there, is left alone.
 type Business struct{}
 
-var _ crm.Business = Business{}
+var _ decide.Business = Business{}
 
 // documents are the entities with lines, which are of the entity NAME_line.
 var documents = []string{"opportunity", "quote", "order", "invoice", "credit_note"}
@@ -43,8 +44,8 @@ func (e entity) comesTo() []string {
 // Derive has records belong to their customer, notes how opportunities move, and works
 // out the totals of each document of which something has changed, then the balance of each
 // invoice, and how much of each order has gone out and was invoiced.
-func (Business) Derive(d *crm.Draft) error {
-	for _, step := range []func(*crm.Draft) error{belong, correspond, promise, repeat, addUpAll, advance, judge, settleAll, fulfil, draw, judgeRates, agree} {
+func (Business) Derive(d *decide.Draft) error {
+	for _, step := range []func(*decide.Draft) error{belong, correspond, promise, repeat, addUpAll, advance, judge, settleAll, fulfil, draw, judgeRates, agree} {
 		if err := step(d); err != nil {
 			return err
 		}
@@ -53,7 +54,7 @@ func (Business) Derive(d *crm.Draft) error {
 }
 
 // addUpAll works out the totals of the documents that what has changed belongs to.
-func addUpAll(d *crm.Draft) error {
+func addUpAll(d *decide.Draft) error {
 	var changed marked
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -75,13 +76,13 @@ func addUpAll(d *crm.Draft) error {
 }
 
 // Judge allows everything: what cannot be added up Derive has refused.
-func (Business) Judge(*crm.Draft) error { return nil }
+func (Business) Judge(*decide.Draft) error { return nil }
 
 // Tells reports true: this package knows no rights.
-func (Business) Tells(*crm.Draft, *crm.Record) (bool, error) { return true, nil }
+func (Business) Tells(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
 
 // settleAll works out the balance of the invoices that what has changed belongs to.
-func settleAll(d *crm.Draft) error {
+func settleAll(d *decide.Draft) error {
 	var changed marked
 	for was, now := range d.Changes() {
 		switch e := entityOf(d, now); {
@@ -145,7 +146,7 @@ func Counts(e *crm.Entity, f *crm.Field) bool {
 // Derives reports whether the field is one that Derive sets: a total of a document whose
 // lines have amounts, the amount of a line with a price, or what is left of an invoice of which
 // something was paid or credited.
-func (Business) Derives(d *crm.Draft, r *crm.Record, f *crm.Field) (bool, error) {
+func (Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, error) {
 	e := entityOf(d, r)
 	switch {
 	case slices.Contains(kept[e.name()], f.Name):
@@ -174,7 +175,7 @@ func (Business) Derives(d *crm.Draft, r *crm.Record, f *crm.Field) (bool, error)
 	return false, nil
 }
 
-func hasChild(d *crm.Draft, e entity, r *crm.Record, name string) (bool, error) {
+func hasChild(d *decide.Draft, e entity, r *crm.Record, name string) (bool, error) {
 	for _, err := range e.children(d, r.ID, name) {
 		return err == nil, err
 	}
@@ -192,7 +193,7 @@ type mark struct {
 
 // whole marks what the record is a part of, and what it was a part of, if it has moved
 // or one of the fields has changed.
-func (m *marked) whole(d *crm.Draft, e entity, was, now *crm.Record, names []string) {
+func (m *marked) whole(d *decide.Draft, e entity, was, now *crm.Record, names []string) {
 	of, moved := e.of(d, e.Field(e.Parent).Target), was != nil && e.parent(was) != e.parent(now)
 	if moved {
 		m.add(e.parent(was), of, 0)
@@ -214,7 +215,7 @@ func (m *marked) add(id crm.RecordID, e entity, added int) {
 }
 
 // live returns the marked record, nil if there is none to work on.
-func (m *mark) live(d *crm.Draft) (*crm.Record, error) {
+func (m *mark) live(d *decide.Draft) (*crm.Record, error) {
 	if m.e.Entity == nil || m.id.IsZero() {
 		return nil, nil
 	}
@@ -228,7 +229,7 @@ func (m *mark) live(d *crm.Draft) (*crm.Record, error) {
 // addUp sets the totals of a document and the amounts of its lines. Without lines that
 // have a price or an amount what was entered stands, as of an import that has headers
 // only, or says of the lines just what was sold.
-func addUp(d *crm.Draft, m *mark) error {
+func addUp(d *decide.Draft, m *mark) error {
 	r, err := m.live(d)
 	if r == nil || err != nil {
 		return err
@@ -307,7 +308,7 @@ func TotalOf(s *crm.Schema, ops []crm.Op) (crm.Value, error) {
 
 // before returns the document r and its lines as the Mutation has found them: those of a
 // deleted one are those that were deleted too. A new one was empty.
-func (e entity) before(d *crm.Draft, r *crm.Record, line entity, lines []*crm.Record) (*crm.Record, entity, []*crm.Record) {
+func (e entity) before(d *decide.Draft, r *crm.Record, line entity, lines []*crm.Record) (*crm.Record, entity, []*crm.Record) {
 	changed, found := map[crm.RecordID]bool{}, []*crm.Record(nil)
 	for was, now := range d.Changes() {
 		changed[now.ID] = true
@@ -350,7 +351,7 @@ func (e entity) read(r *crm.Record) Line {
 // settle sets what is left of an invoice. While nothing was paid or credited here, what
 // was entered stands: as what was paid and credited elsewhere, or as what is left, of
 // which nothing follows.
-func settle(d *crm.Draft, m *mark) error {
+func settle(d *decide.Draft, m *mark) error {
 	r, err := m.live(d)
 	if r == nil || err != nil {
 		return err

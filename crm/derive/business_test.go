@@ -10,6 +10,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -20,7 +21,7 @@ type office struct {
 	db     *store.DB
 	schema *crm.Schema
 	seq    crm.Seq
-	rules  crm.Business
+	rules  decide.Business
 	holds  func(crm.TerritoryID) bool // the author's site; nil: all
 	site   string                     // where people edit; "": at head office
 	fixed  map[string]crm.RecordID    // of records whose id follows from their values
@@ -122,7 +123,7 @@ func (o *office) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm.O
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(o.seq) * 1000), Site: cmp.Or(o.site, "hq"), Home: crm.FirstTerritory, Admin: o.site == "", Business: o.rules, Writable: o.holds})
+		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(o.seq) * 1000), Site: cmp.Or(o.site, "hq"), Home: crm.FirstTerritory, Admin: o.site == "", Business: o.rules, Writable: o.holds})
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // whose are the fields by which a consent names its person.
@@ -12,7 +13,7 @@ var whose = []string{"contact", "lead"}
 
 // agree keeps beside each person for what they may be written to: "newsletter:email", so that a
 // list can ask for it. A consent is evidence: people only add and withdraw it.
-func agree(d *crm.Draft) error {
+func agree(d *decide.Draft) error {
 	var changed marked
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
@@ -41,7 +42,7 @@ func takenBack(e entity, was, now *crm.Record) bool {
 	return f != nil && !was.Value(f.ID).IsNull() && now.Value(f.ID).IsNull()
 }
 
-func agreed(d *crm.Draft, m *mark) error {
+func agreed(d *decide.Draft, m *mark) error {
 	r, err := m.live(d)
 	if r == nil || err != nil {
 		return err

@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // An entity is one that Derive looks at; nil if the schema does not have it.
 type entity struct{ *crm.Entity }
 
-func entityOf(d *crm.Draft, r *crm.Record) entity { return entity{d.Schema().EntityByID(r.Entity)} }
+func entityOf(d *decide.Draft, r *crm.Record) entity { return entity{d.Schema().EntityByID(r.Entity)} }
 
-func (e entity) of(d *crm.Draft, name string) entity { return entity{d.Schema().Entity(name)} }
+func (e entity) of(d *decide.Draft, name string) entity { return entity{d.Schema().Entity(name)} }
 
 func (e entity) name() string {
 	if e.Entity == nil {
@@ -86,14 +87,14 @@ func (e entity) derived(name string) *crm.Field {
 }
 
 // set sets what follows.
-func (e entity) set(d *crm.Draft, r *crm.Record, name string, v crm.Value) {
+func (e entity) set(d *decide.Draft, r *crm.Record, name string, v crm.Value) {
 	if f := e.derived(name); f != nil {
 		d.Set(r, f.ID, v)
 	}
 }
 
 // put sets a field that only this value has to fit.
-func (e entity) put(d *crm.Draft, r *crm.Record, name string, v crm.Value) {
+func (e entity) put(d *decide.Draft, r *crm.Record, name string, v crm.Value) {
 	if f := e.field(name); f != nil && f.Check(v) == nil {
 		d.Set(r, f.ID, v)
 	}
@@ -150,7 +151,7 @@ func (e entity) led(was, now *crm.Record, name string) bool {
 func (e entity) parent(r *crm.Record) crm.RecordID { return r.Value(e.Field(e.Parent).ID).Link() }
 
 // children yields the live records of the entity NAME whose parent is the given one of e.
-func (e entity) children(d *crm.Draft, parent crm.RecordID, name string) iter.Seq2[*crm.Record, error] {
+func (e entity) children(d *decide.Draft, parent crm.RecordID, name string) iter.Seq2[*crm.Record, error] {
 	c := e.of(d, name)
 	if !c.isPartOf(e.Name) {
 		return func(func(*crm.Record, error) bool) {}
@@ -171,7 +172,7 @@ func code(s string) string {
 }
 
 // refuse says of which document an error is.
-func refuse(d *crm.Draft, e entity, r *crm.Record, err error) error {
+func refuse(d *decide.Draft, e entity, r *crm.Record, err error) error {
 	return d.Refuse(&crm.Error{Code: crm.CodeOf(err), Item: strings.TrimSpace(e.Name + " " + e.TitleOf(r)), Message: err.Error()})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // An escrow is the stock and credit that head office has put into the hands of single
@@ -17,7 +18,7 @@ import (
 // the numbers of an allowance or a credit limit are the sums of that. Each decision adds
 // the difference that it makes.
 type escrow struct {
-	*crm.Draft
+	*decide.Draft
 	order, line, allowance, limit entity
 
 	found map[crm.RecordID]*crm.Record // changed records as they were; nil: new
@@ -73,7 +74,7 @@ func (e entity) fixedID(r *crm.Record) (crm.RecordID, bool) {
 }
 
 // draw has orders, shipments and returns draw on what their site was given.
-func draw(d *crm.Draft) error {
+func draw(d *decide.Draft) error {
 	concerned := false
 	for _, now := range d.Changes() {
 		concerned = concerned || entityOf(d, now).draws()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -231,7 +232,7 @@ func TestEscrow_ReturnsCostNoMoreThanTheirLines(t *testing.T) {
 		c := counted{View: tx}
 		m := &crm.Mutation{Node: 1, Seq: 1 << 20, Actor: "ana", Ops: []crm.Op{o.op("edit return_order/r status=received")}}
 		m.Ops[0].Seen.Rev = crm.Pending
-		dec, err := crm.Decide(&c, m, crm.Env{Rev: 1 << 20, HLC: 1, Site: "lisbon", Home: crm.FirstTerritory, Business: o.rules})
+		dec, err := decide.Decide(&c, m, decide.Env{Rev: 1 << 20, HLC: 1, Site: "lisbon", Home: crm.FirstTerritory, Business: o.rules})
 		if err != nil || dec.Outcome.Kind != crm.Accepted {
 			t.Fatal(dec.Outcome, err)
 		}
@@ -364,7 +365,7 @@ func BenchmarkEscrow_Import(b *testing.B) {
 					if i%200 != 0 {
 						continue
 					}
-					dec, err := crm.Decide(tx, m, crm.Env{Rev: 1 << 20, HLC: 1, Site: "lisbon", Home: crm.FirstTerritory, Business: o.rules})
+					dec, err := decide.Decide(tx, m, decide.Env{Rev: 1 << 20, HLC: 1, Site: "lisbon", Home: crm.FirstTerritory, Business: o.rules})
 					if err != nil || dec.Outcome.Kind != crm.Accepted {
 						b.Fatal(dec.Outcome, err)
 					}

@@ -1,9 +1,12 @@
 package derive
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
 
 // judge says of each answer of a customer what it means.
-func judge(d *crm.Draft) error {
+func judge(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		if e.name() != "feedback" || now.Deleted || !e.differs(was, now, []string{"kind", "score", "standing"}) {

@@ -1,6 +1,9 @@
 package derive
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
 
 // isFile reports whether records of e are files, which name the record that they are attached to.
 func (e entity) isFile() bool {
@@ -8,7 +11,7 @@ func (e entity) isFile() bool {
 }
 
 // stayBeside has a file be in the territory of its record, and found at that one's account.
-func (e entity) stayBeside(d *crm.Draft, file *crm.Record) error {
+func (e entity) stayBeside(d *decide.Draft, file *crm.Record) error {
 	of := e.of(d, file.Value(e.Field("entity").ID).Str())
 	id, wrong := crm.ParseRecordID(file.Value(e.Field("record").ID).Str())
 	if of.Entity == nil || wrong != nil {
@@ -34,7 +37,7 @@ func (e entity) stayBeside(d *crm.Draft, file *crm.Record) error {
 }
 
 // bringFiles takes the files of a record along to another account.
-func (e entity) bringFiles(d *crm.Draft, r *crm.Record) error {
+func (e entity) bringFiles(d *decide.Draft, r *crm.Record) error {
 	at := e.of(d, "file")
 	if at.Entity == nil || !at.isFile() {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // A flow is papers whose lines take pieces of the lines of orders. An order line counts
@@ -22,7 +23,7 @@ var flows = [...]flow{
 
 // fulfil counts what has gone out and what is invoiced of each order line. What was entered
 // as shipped stands while no shipment says that it carries pieces of the line.
-func fulfil(d *crm.Draft) error {
+func fulfil(d *decide.Draft) error {
 	line := entity{d.Schema().Entity("order_line")}
 	if !line.isPartOf("order") {
 		return nil
@@ -71,7 +72,7 @@ func (e entity) tells(r *crm.Record, names ...string) bool {
 }
 
 // part returns the entity of the paper's lines, nil if they do not name order lines.
-func (f flow) part(d *crm.Draft, line entity) entity {
+func (f flow) part(d *decide.Draft, line entity) entity {
 	part := line.of(d, f.paper+lineSuffix)
 	if !part.isPartOf(f.paper) || part.Field("order_line") == nil || part.Field("order_line").Target != line.Name {
 		return entity{}
@@ -80,7 +81,7 @@ func (f flow) part(d *crm.Draft, line entity) entity {
 }
 
 // touched returns the order lines of which papers take more or less than before.
-func (f flow) touched(d *crm.Draft, line entity) (lines marked, err error) {
+func (f flow) touched(d *decide.Draft, line entity) (lines marked, err error) {
 	part, paper := f.part(d, line), line.of(d, f.paper)
 	if part.Entity == nil {
 		return lines, nil
@@ -107,7 +108,7 @@ func (f flow) touched(d *crm.Draft, line entity) (lines marked, err error) {
 }
 
 // counts reports whether papers say that they take pieces of the order line.
-func (f flow) counts(d *crm.Draft, line entity, r *crm.Record) (bool, error) {
+func (f flow) counts(d *decide.Draft, line entity, r *crm.Record) (bool, error) {
 	part := f.part(d, line)
 	if part.Entity == nil {
 		return false, nil
@@ -119,7 +120,7 @@ func (f flow) counts(d *crm.Draft, line entity, r *crm.Record) (bool, error) {
 }
 
 // count sets how many pieces of an order line the papers take.
-func (f flow) count(d *crm.Draft, m *mark) error {
+func (f flow) count(d *decide.Draft, m *mark) error {
 	r, err := m.live(d)
 	if r == nil || err != nil {
 		return err
@@ -154,7 +155,7 @@ func (f flow) count(d *crm.Draft, m *mark) error {
 }
 
 // tellHowFar sets how much of an order has gone out and is invoiced.
-func (e entity) tellHowFar(d *crm.Draft, m *mark) error {
+func (e entity) tellHowFar(d *decide.Draft, m *mark) error {
 	r, err := m.live(d)
 	if r == nil || err != nil {
 		return err
@@ -199,7 +200,7 @@ func (e entity) howMuch(lines []*crm.Record, sum string) string {
 
 // goOut has a confirmed order be shipped once its shipments carry all of it, and confirmed
 // again if one comes back. Two branches may have sent a part each: neither could say so.
-func (e entity) goOut(d *crm.Draft, id crm.RecordID, told bool) error {
+func (e entity) goOut(d *decide.Draft, id crm.RecordID, told bool) error {
 	r, err := d.Record(e.ID, id)
 	if err != nil {
 		return err
@@ -227,7 +228,7 @@ func (e entity) goOut(d *crm.Draft, id crm.RecordID, told bool) error {
 }
 
 // lastShipped returns the day on which the last goods of the order have left.
-func (e entity) lastShipped(d *crm.Draft, id crm.RecordID) (last crm.Value, err error) {
+func (e entity) lastShipped(d *decide.Draft, id crm.RecordID) (last crm.Value, err error) {
 	shipment := e.of(d, "shipment")
 	for r, err := range e.children(d, id, "shipment") {
 		if err != nil {

@@ -4,11 +4,12 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // correspond notes who has written each message. The first one to the customer answers the case, and one
 // of the customer ends the wait for it.
-func correspond(d *crm.Draft) error {
+func correspond(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		if was != nil || now.Deleted || e.name() != "message" || !e.isPartOf("case") {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // deadlines are what follows from the service level of a case.
@@ -14,7 +15,7 @@ var deadlines = []string{"respond_by", "resolve_by", "paused_at", "paused_minute
 
 // promise works out by when each case is to be answered and solved, and notes when
 // it was.
-func promise(d *crm.Draft) error {
+func promise(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		var err error
@@ -43,7 +44,7 @@ func promise(d *crm.Draft) error {
 // the unit.
 const maxPromise = 366 * 24 * 60
 
-func (e entity) checkPromise(d *crm.Draft, r *crm.Record) error {
+func (e entity) checkPromise(d *decide.Draft, r *crm.Record) error {
 	for _, name := range []string{"respond_minutes", "resolve_minutes"} {
 		if n := e.value(r, name).Int(); n < 0 || n > maxPromise {
 			return refuse(d, e, r, &crm.Error{Code: crm.CodeInvalid, Item: name, Message: fmt.Sprintf("%d minutes are no promise; it is from 0 to %d, a year", n, maxPromise)})
@@ -53,7 +54,7 @@ func (e entity) checkPromise(d *crm.Draft, r *crm.Record) error {
 }
 
 // answers notes the first answer to a case: whatever goes out to the customer.
-func (e entity) answers(d *crm.Draft, r *crm.Record) error {
+func (e entity) answers(d *decide.Draft, r *crm.Record) error {
 	of := e.of(d, "case")
 	if e.value(r, "direction").Str() != "out" || of.Entity == nil || e.link(r, "case").IsZero() {
 		return nil
@@ -80,7 +81,7 @@ func stands(status string) string {
 
 // keepPromise follows a case through its statuses. Working time in which it waits for the
 // customer, or was closed by mistake, does not count.
-func (e entity) keepPromise(d *crm.Draft, was, now *crm.Record) error {
+func (e entity) keepPromise(d *decide.Draft, was, now *crm.Record) error {
 	created, at := now.Value(crm.FieldCreatedAt).Time(), time.UnixMilli(d.Now().Millis())
 	level, err := e.levelOf(d, now)
 	if err != nil {
@@ -123,7 +124,7 @@ func (e entity) keepPromise(d *crm.Draft, was, now *crm.Record) error {
 }
 
 // escalate hands a case that was escalated to those who are named for that.
-func (e entity) escalate(d *crm.Draft, was, now *crm.Record, level level) error {
+func (e entity) escalate(d *decide.Draft, was, now *crm.Record, level level) error {
 	f := e.Field("queue")
 	to := level.link("escalate_to")
 	if f == nil || to.IsZero() || !e.value(now, "escalated").Bool() || was != nil && e.value(was, "escalated").Bool() {
@@ -140,7 +141,7 @@ type level struct {
 }
 
 // levelOf returns the service level that counts for the case, the most special one first.
-func (e entity) levelOf(d *crm.Draft, r *crm.Record) (level, error) {
+func (e entity) levelOf(d *decide.Draft, r *crm.Record) (level, error) {
 	l := level{entity: e.of(d, "service_level")}
 	by := l.field("code")
 	if by == nil || !by.Unique {
@@ -178,7 +179,7 @@ func (l level) link(name string) crm.RecordID {
 }
 
 // hours returns the calendar of the level; without one people always work.
-func (l level) hours(d *crm.Draft) (businesshours.Calendar, error) {
+func (l level) hours(d *decide.Draft) (businesshours.Calendar, error) {
 	e := l.of(d, "calendar")
 	if e.Entity == nil || l.link("calendar").IsZero() {
 		return businesshours.Calendar{}, nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 const rateEntity = "exchange_rate"
@@ -39,7 +40,7 @@ func ReadRate(e *crm.Entity, r *crm.Record) ExchangeRate {
 }
 
 // judgeRates judges exchange rates: head office keeps them, and amounts can be converted at each.
-func judgeRates(d *crm.Draft) error {
+func judgeRates(d *decide.Draft) error {
 	for _, now := range d.Changes() {
 		e := entityOf(d, now)
 		if e.name() != rateEntity {

@@ -5,11 +5,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/businesshours"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // repeat makes the next task once one that repeats is done. Its id follows from the one
 // that is done, so that there is one of it wherever that is ticked off.
-func repeat(d *crm.Draft) error {
+func repeat(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		if e.name() != "activity" || now.Deleted || was == nil || e.value(was, "done").Bool() || !e.value(now, "done").Bool() {
@@ -29,7 +30,7 @@ func repeat(d *crm.Draft) error {
 
 // again makes the task once more, due on another day, and all that it says of times so
 // many days later, at the same time by the clocks of its owner.
-func (e entity) again(d *crm.Draft, r *crm.Record, due time.Time, days int) error {
+func (e entity) again(d *decide.Draft, r *crm.Record, due time.Time, days int) error {
 	zone, err := e.zoneOf(d, r)
 	if err != nil {
 		return err
@@ -55,7 +56,7 @@ func (e entity) again(d *crm.Draft, r *crm.Record, due time.Time, days int) erro
 }
 
 // zoneOf returns the time zone of the record's owner, UTC if that is not known.
-func (e entity) zoneOf(d *crm.Draft, r *crm.Record) (businesshours.Zone, error) {
+func (e entity) zoneOf(d *decide.Draft, r *crm.Record) (businesshours.Zone, error) {
 	utc, user := businesshours.Zone{{}}, e.of(d, "user")
 	if user.Entity == nil || e.link(r, "owner").IsZero() {
 		return utc, nil

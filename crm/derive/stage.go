@@ -2,6 +2,7 @@ package derive
 
 import (
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 // SalesPipeline is the name of the pipeline of an opportunity that names none.
@@ -9,7 +10,7 @@ const SalesPipeline = "Sales"
 
 // advance notes each move of an opportunity from one stage to another, and has it take
 // over what the stage says of its chances.
-func advance(d *crm.Draft) error {
+func advance(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		if e.name() != "opportunity" || now.Deleted || e.value(now, "stage").IsNull() {
@@ -32,7 +33,7 @@ func advance(d *crm.Draft) error {
 
 // noteMove makes the record of a move. How long the opportunity stood where it was is
 // told by the times at which people moved it, whenever those moves were decided.
-func (e entity) noteMove(d *crm.Draft, was, now *crm.Record) error {
+func (e entity) noteMove(d *decide.Draft, was, now *crm.Record) error {
 	change := e.of(d, "stage_change")
 	if !change.isPartOf("opportunity") {
 		return nil
@@ -53,7 +54,7 @@ func (e entity) noteMove(d *crm.Draft, was, now *crm.Record) error {
 
 // takeChances sets probability and forecast category to those of the stage. What
 // somebody has entered stands while the opportunity is open.
-func (e entity) takeChances(d *crm.Draft, r *crm.Record) error {
+func (e entity) takeChances(d *decide.Draft, r *crm.Record) error {
 	stage := e.of(d, "stage")
 	at, err := e.stageOf(d, r)
 	if at == nil || err != nil {
@@ -70,7 +71,7 @@ func (e entity) takeChances(d *crm.Draft, r *crm.Record) error {
 
 // stageOf returns the record of the stage that the opportunity is in, nil if its
 // pipeline has none of that name.
-func (e entity) stageOf(d *crm.Draft, r *crm.Record) (*crm.Record, error) {
+func (e entity) stageOf(d *decide.Draft, r *crm.Record) (*crm.Record, error) {
 	pipeline, stage := e.of(d, "pipeline"), e.of(d, "stage")
 	name := pipeline.field("name")
 	if name == nil || !name.Unique || !stage.isPartOf("pipeline") {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
@@ -49,7 +50,7 @@ func (o *office) commit(req crm.Request) {
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}, Lineage: crm.Lineage{Timeline: 1}})
+		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}, Lineage: crm.Lineage{Timeline: 1}})
 		if err != nil {
 			return err
 		}

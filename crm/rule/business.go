@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
@@ -14,11 +15,11 @@ import (
 // follow from.
 type Business struct{ derive.Business }
 
-var _ crm.Business = Business{}
+var _ decide.Business = Business{}
 
 // Derive gives new records their defaults and works out computed fields: before what
 // package derive derives those that this may follow from, and then those that follow from it.
-func (b Business) Derive(d *crm.Draft) error {
+func (b Business) Derive(d *decide.Draft) error {
 	rules := setOf(d.Schema())
 	known, err := rules.give(d, true, 0)
 	if err == nil {
@@ -31,7 +32,7 @@ func (b Business) Derive(d *crm.Draft) error {
 }
 
 // Derives reports whether the field is computed, or one that follows from a document.
-func (b Business) Derives(d *crm.Draft, r *crm.Record, f *crm.Field) (bool, error) {
+func (b Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, error) {
 	if rules := setOf(d.Schema())[r.Entity]; rules != nil {
 		for _, c := range rules.computed {
 			if c.field.ID == f.ID {
@@ -44,7 +45,7 @@ func (b Business) Derives(d *crm.Draft, r *crm.Record, f *crm.Field) (bool, erro
 
 // give sets the fields that rules give a value, and returns how many records there were.
 // A new record that was not among the known ones gets all that is computed at once.
-func (s set) give(d *crm.Draft, first bool, known int) (n int, err error) {
+func (s set) give(d *decide.Draft, first bool, known int) (n int, err error) {
 	if len(s) == 0 {
 		return 0, nil
 	}
@@ -79,7 +80,7 @@ func (s set) give(d *crm.Draft, first bool, known int) (n int, err error) {
 }
 
 // give sets the rule's field of now, as far as the value fits it.
-func (c *compiled) give(d *crm.Draft, was, now *crm.Record, linked finder) error {
+func (c *compiled) give(d *decide.Draft, was, now *crm.Record, linked finder) error {
 	now, err := d.Record(now.Entity, now.ID)
 	if err != nil {
 		return err
@@ -95,7 +96,7 @@ func (c *compiled) give(d *crm.Draft, was, now *crm.Record, linked finder) error
 }
 
 // tooLong returns the error of a record that the rule takes too long on.
-func (c *compiled) tooLong(d *crm.Draft, r *crm.Record) error {
+func (c *compiled) tooLong(d *decide.Draft, r *crm.Record) error {
 	return d.Break(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.item(), Message: fmt.Sprintf("the rule %q cannot be judged: %s. An administrator can simplify it or switch it off", c.Name, ErrCost.Message)})
 }
 
@@ -143,7 +144,7 @@ func fit(f *crm.Field, v crm.Value) crm.Value {
 
 // Judge refuses what its author has no right to, and what breaks a rule. Only a record that the edit made, or of which it
 // changed what the rule reads, is judged: what was there before the rule stays editable.
-func (b Business) Judge(d *crm.Draft) error {
+func (b Business) Judge(d *decide.Draft) error {
 	if err := access.Judge(d); err != nil {
 		return err
 	}
@@ -173,11 +174,11 @@ func (b Business) Judge(d *crm.Draft) error {
 }
 
 // Tells reports whether the author sees the record.
-func (b Business) Tells(d *crm.Draft, r *crm.Record) (bool, error) { return access.Tells(d, r) }
+func (b Business) Tells(d *decide.Draft, r *crm.Record) (bool, error) { return access.Tells(d, r) }
 
 // judge returns the error of a record that breaks the rule. A branch leaves a condition on
 // a record that it does not hold to the masters.
-func (c *compiled) judge(d *crm.Draft, was, now *crm.Record, linked finder) error {
+func (c *compiled) judge(d *decide.Draft, was, now *crm.Record, linked finder) error {
 	if !c.touched(was, now) || c.Kind == crm.RuleRequired && !now.Value(c.field.ID).IsNull() || c.Kind == crm.RuleMove && !c.moves(was, now) {
 		return nil
 	}

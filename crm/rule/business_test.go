@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -60,7 +61,7 @@ func (d *desk) decide(ops ...crm.Op) (out crm.Outcome) {
 		if err != nil {
 			return err
 		}
-		dec, err := crm.Decide(tx, m, crm.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(d.seq) * 1000), Home: crm.FirstTerritory, Admin: true, Business: Business{}})
+		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: crm.NewHLC(int64(d.seq) * 1000), Home: crm.FirstTerritory, Admin: true, Business: Business{}})
 		out = dec.Outcome
 		for _, r := range dec.Writes {
 			if err == nil {
@@ -358,7 +359,7 @@ func BenchmarkBusiness_TenRules(b *testing.B) {
 			m := &crm.Mutation{Node: 1, Seq: 1 << 20, Actor: "ana", Schema: d.schema().Version, Ops: []crm.Op{op}}
 			d.read(func(tx *store.Tx) error {
 				for b.Loop() {
-					dec, err := crm.Decide(tx, m, crm.Env{Rev: 1 << 20, HLC: 1, Home: crm.FirstTerritory, Business: Business{}})
+					dec, err := decide.Decide(tx, m, decide.Env{Rev: 1 << 20, HLC: 1, Home: crm.FirstTerritory, Business: Business{}})
 					if err != nil || dec.Outcome.Kind != crm.Accepted {
 						b.Fatal(dec.Outcome, err)
 					}

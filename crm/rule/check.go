@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
@@ -115,7 +116,7 @@ func (c *compiled) checkGiven() error {
 
 // checkSaved judges the rules that the Mutation writes, and those that need the metadata
 // which it changes: no rule is ever in force that does not compile.
-func checkSaved(d *crm.Draft) error {
+func checkSaved(d *decide.Draft) error {
 	rules, saved, entities, redefined := slices.Clone(d.Schema().Rules), []crm.RecordID(nil), []string(nil), ""
 	for was, now := range d.Changes() {
 		switch now.Entity {
@@ -156,7 +157,7 @@ func checkSaved(d *crm.Draft) error {
 
 // newText reports whether the Mutation brings what the rule says: one that stopped to fit
 // can be switched off as it is.
-func newText(d *crm.Draft, r *crm.Rule) bool {
+func newText(d *decide.Draft, r *crm.Rule) bool {
 	i := slices.IndexFunc(d.Schema().Rules, func(o *crm.Rule) bool { return o.ID == r.ID })
 	if i < 0 {
 		return true
@@ -171,7 +172,7 @@ func refusal(r *crm.Rule, err error) *crm.Error {
 }
 
 // checkTogether judges the rules in force of each entity beside one another.
-func checkTogether(d *crm.Draft, inForce map[string][]*compiled) error {
+func checkTogether(d *decide.Draft, inForce map[string][]*compiled) error {
 	for _, e := range d.Next().Entities {
 		rules, total := inForce[e.Name], 0
 		for _, c := range rules {

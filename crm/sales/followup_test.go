@@ -13,6 +13,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/sales"
 	"github.com/tradepost-crm/tradepost/store"
@@ -52,8 +53,8 @@ func (s *shop) decide(ops []crm.Op) {
 	s.Helper()
 	s.seq++
 	err := s.db.Update(func(tx *store.Tx) error {
-		dec, err := crm.Decide(tx, &crm.Mutation{Node: 1, Seq: s.seq, Actor: "ana", Intent: "test", Ops: ops},
-			crm.Env{Rev: crm.Rev(s.seq), HLC: crm.NewHLC(int64(s.seq) * 1000), Site: "hq", Home: crm.FirstTerritory, Admin: true, Business: derive.Business{}})
+		dec, err := decide.Decide(tx, &crm.Mutation{Node: 1, Seq: s.seq, Actor: "ana", Intent: "test", Ops: ops},
+			decide.Env{Rev: crm.Rev(s.seq), HLC: crm.NewHLC(int64(s.seq) * 1000), Site: "hq", Home: crm.FirstTerritory, Admin: true, Business: derive.Business{}})
 		if err == nil && dec.Outcome.Kind != crm.Accepted {
 			s.Fatalf("%v %s: %s", dec.Outcome.Kind, dec.Outcome.Code, dec.Outcome.Message)
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/auth"
@@ -178,7 +179,7 @@ func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err er
 	m := req.Mutation(deskNode, deskLineage)
 	m.Seq, m.HLC = d.seq+1, crm.NewHLC(d.now.UnixMilli())
 	err = d.base.View(func(tx *store.Tx) error {
-		if dec, err = crm.Decide(tx, m, deskEnv(crm.Pending, m.HLC)); err == nil && !dec.Outcome.Stands() {
+		if dec, err = decide.Decide(tx, m, deskEnv(crm.Pending, m.HLC)); err == nil && !dec.Outcome.Stands() {
 			err = &crm.Error{Code: dec.Outcome.Code, Message: dec.Outcome.Message}
 		}
 		return err
@@ -186,8 +187,8 @@ func (d *desk) Try(_ context.Context, req crm.Request) (dec crm.Decision, err er
 	return dec, err
 }
 
-func deskEnv(rev crm.Rev, at crm.HLC) crm.Env {
-	return crm.Env{Rev: rev, HLC: at, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
+func deskEnv(rev crm.Rev, at crm.HLC) decide.Env {
+	return decide.Env{Rev: rev, HLC: at, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
 }
 
 // decide is the master's part.
@@ -198,7 +199,7 @@ func (d *desk) decide(m *crm.Mutation) (crm.Outcome, error) {
 		if err != nil {
 			return err
 		}
-		dec, err = crm.Decide(tx, m, deskEnv(rev+1, m.HLC))
+		dec, err = decide.Decide(tx, m, deskEnv(rev+1, m.HLC))
 		if err != nil {
 			return err
 		}
@@ -230,7 +231,7 @@ func (d *desk) overlay(m *crm.Mutation) error {
 			if err != nil {
 				return err
 			}
-			if dec, err = crm.Decide(rd, m, crm.Env{Rev: crm.Pending, HLC: m.HLC, Site: "lisbon", Home: deskTerritory, Lineage: deskLineage, Business: rule.Business{}}); err != nil {
+			if dec, err = decide.Decide(rd, m, decide.Env{Rev: crm.Pending, HLC: m.HLC, Site: "lisbon", Home: deskTerritory, Lineage: deskLineage, Business: rule.Business{}}); err != nil {
 				return err
 			}
 			if o := dec.Outcome; o.Kind == crm.Rejected {

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 	"github.com/tradepost-crm/tradepost/store"
@@ -150,7 +151,7 @@ func (d *desk) fillWith(data *sample.Data, records int) {
 				d.seq++
 				rev++
 				m.Seq, m.HLC = d.seq, crm.NewHLC(d.now.UnixMilli())
-				dec, derr := crm.Decide(tx, m, crm.Env{Rev: rev, HLC: m.HLC, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}})
+				dec, derr := decide.Decide(tx, m, decide.Env{Rev: rev, HLC: m.HLC, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}})
 				if err = derr; err == nil && dec.Outcome.Kind != crm.Accepted {
 					err = fmt.Errorf("%s: %s", req.Intent, dec.Outcome.Message)
 				}

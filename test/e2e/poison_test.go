@@ -29,7 +29,7 @@ const (
 // bugs are what buildPoisoned replaces, by file. A master need not wait as long for
 // a decision as in earnest.
 var bugs = map[string]struct{ sound, spoiled string }{
-	"../../crm/decide.go": {"	d := newDecider(v, m, env)\n", `	for _, op := range m.Ops {
+	"../../crm/decide/decide.go": {"	d := newDecider(v, m, env)\n", `	for _, op := range m.Ops {
 		for _, c := range op.Cells {
 			for env.Rev != Pending && c.Value.Str() == "` + endlessName + `" {
 			}

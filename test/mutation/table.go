@@ -59,12 +59,12 @@ var Mutants = []Mutant{
 		Old: "min(crm.NewHLC(ms)|h&0xffff, crm.NewHLC(receivedMillis))", New: "crm.NewHLC(ms)|h&0xffff",
 	},
 	{
-		Name: "base_rev ignored", File: "crm/stamp.go", Package: "crm", Test: "TestDecide_SameFieldKeepsTheLoser",
+		Name: "base_rev ignored", File: "crm/stamp.go", Package: "crm/decide", Test: "TestDecide_SameFieldKeepsTheLoser",
 		Old: "return s.Rev <= t.Rev || ", New: "return true || ",
 	},
 	{
-		Name: "losing value dropped", File: "crm/merge.go", Package: "crm", Test: "TestDecide_NothingIsLost",
-		Old: "n := d.fieldNote(\"conflict\", i, e, r, f, op)\n\td.park(n,", New: "n := &Record{}\n\td.park(n,",
+		Name: "losing value dropped", File: "crm/decide/merge.go", Package: "crm/decide", Test: "TestDecide_NothingIsLost",
+		Old: "n := d.fieldNote(\"conflict\", i, e, r, f, op)\n\td.park(n,", New: "n := &crm.Record{}\n\td.park(n,",
 	},
 	{
 		Name: "overlay not folded again", File: "replica/settle.go", Package: "replica", Test: "TestRebase_MastersChangeUnderPendingEdits",

@@ -90,6 +90,9 @@ func TestLayers_ImportsGoDown(t *testing.T) {
 		if pkg == "crm" && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: package crm imports only the standard library", file, imported)
 		}
+		if pkg == "crm/decide" && imported != module+"crm" && strings.Contains(imported, ".") {
+			t.Errorf("%s imports %s: the decision imports only crm and the standard library", file, imported)
+		}
 		dep, ours := strings.CutPrefix(imported, module)
 		switch from, to := folder(pkg), folder(dep); {
 		case !ours || from == to:
@@ -145,7 +148,6 @@ func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
 		}
 	})
 }
-
 
 // TestLayers_CommitsGoThroughApp looks for calls of Node.Commit, which has two arguments where
 // App.Commit has three. The demo calls it on App.Trusted, which runs app.Write.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/master"
@@ -166,16 +167,16 @@ func readPushed(raw []byte) (pushed, error) {
 	return pushed{&crm.Mutation{Node: w.Node, Incarnation: w.Incarnation, Seq: w.Seq, Prev: w.Prev}, &w, w.After}, err
 }
 
-func (p pushed) decide(v crm.View, env crm.Env) (crm.Decision, error) {
+func (p pushed) decide(v crm.View, env decide.Env) (crm.Decision, error) {
 	if p.withheld != nil {
-		return crm.DecideWithheld(v, *p.withheld, env)
+		return decide.DecideWithheld(v, *p.withheld, env)
 	}
-	return crm.Decide(v, p.Mutation, env)
+	return decide.Decide(v, p.Mutation, env)
 }
 
 // next decides the Mutation that follows.
 func (m *model) next(at time.Duration, index uint64, n *modelNode, who *member, mut pushed, received, offset int64) crm.Outcome {
-	env := crm.Env{Rev: m.Head() + 1, HLC: effective(mut.HLC, offset, received, n.hlc), Site: who.site, Home: who.home, Admin: who.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: dedupe.Matcher{}}
+	env := decide.Env{Rev: m.Head() + 1, HLC: effective(mut.HLC, offset, received, n.hlc), Site: who.site, Home: who.home, Admin: who.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: dedupe.Matcher{}}
 	if env.Admin {
 		env.LastNumber = func(_ *crm.Entity, f *crm.Field) (int64, error) { return m.numbers[f.Series], nil }
 	} else {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -286,7 +287,7 @@ func (s *shelf) fold(site string, lineage crm.Lineage, pending []*crm.Mutation) 
 	over, g := s.clone(), rightOf(site, s.live)
 	out := map[store.RecordKey]*crm.Record{}
 	for _, m := range pending {
-		dec, err := crm.Decide(over, m, crm.Env{Rev: crm.Pending, HLC: m.HLC, Site: site, Home: g.home, Writable: g.holds, Lineage: lineage, Business: rule.Business{}})
+		dec, err := decide.Decide(over, m, decide.Env{Rev: crm.Pending, HLC: m.HLC, Site: site, Home: g.home, Writable: g.holds, Lineage: lineage, Business: rule.Business{}})
 		if err != nil {
 			return nil, err
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden file")
@@ -278,7 +279,7 @@ func (m *memory) decide(req crm.Request) {
 	m.tb.Helper()
 	m.rev++
 	mut := &crm.Mutation{Node: 1, Seq: crm.Seq(m.rev), Actor: req.Actor, Intent: req.Intent, Ops: req.Ops, Guards: req.Guards}
-	dec, err := crm.Decide(m, mut, crm.Env{Rev: m.rev, HLC: crm.NewHLC(someEnd.UnixMilli()), Home: crm.FirstTerritory})
+	dec, err := decide.Decide(m, mut, decide.Env{Rev: m.rev, HLC: crm.NewHLC(someEnd.UnixMilli()), Home: crm.FirstTerritory})
 	if err != nil {
 		m.tb.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package crm
+package decide
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // A town is masters that are restored from backups now and then, and branches
@@ -27,32 +29,32 @@ type town struct {
 // An office is what masters hold.
 type office struct {
 	*book
-	lineage Lineage
+	lineage crm.Lineage
 	past    map[string]bool // values that stood in this history or lost in it, which the attention list showed
 }
 
 // A branch is a node that masters decide for.
 type branch struct {
-	node    NodeID
+	node    crm.NodeID
 	base    office
-	decided Seq      // that its base knows of
+	decided crm.Seq  // that its base knows of
 	sent    [][]byte // every Mutation it ever made, by Seq
-	chain   ChainHash
-	hlc     HLC
+	chain   crm.ChainHash
+	hlc     crm.HLC
 }
 
 // A screen is what somebody has in front of them. What is not in its past is
 // concurrent with an edit made before it.
 type screen struct {
-	token Token
+	token crm.Token
 	shown map[string]bool // values of the record
 	past  map[string]bool // those, and all that stood or lost before
 }
 
 const (
-	townText = FieldID(16)
-	townTags = FieldID(19)
-	townHome = NodeID(1) // the masters' own node
+	townText = crm.FieldID(16)
+	townTags = crm.FieldID(19)
+	townHome = crm.NodeID(1) // the masters' own node
 )
 
 var townRecord = rid(1)
@@ -77,8 +79,8 @@ func (b *book) values() map[string]bool {
 func (b *book) kept(tb testing.TB) map[string]bool {
 	out := map[string]bool{}
 	for _, n := range slices.Concat(b.attention("conflict"), b.attention("parked")) {
-		var s Side
-		mustUnmarshal(tb, n.Value(AttentionLost).Str(), &s)
+		var s crm.Side
+		mustUnmarshal(tb, n.Value(crm.AttentionLost).Str(), &s)
 		out[strings.Trim(string(s.Value), `"`)] = true
 	}
 	return out
@@ -88,14 +90,14 @@ func (b *book) kept(tb testing.TB) map[string]bool {
 func (w *town) show(br *branch) office {
 	o := br.base.clone()
 	for _, raw := range br.sent[br.decided:] {
-		w.judge(o, raw, Pending)
+		w.judge(o, raw, crm.Pending)
 	}
 	return o
 }
 
 // judge decides a Mutation in o.
-func (w *town) judge(o office, raw []byte, rev Rev) Decision {
-	m, err := DecodeMutation(raw)
+func (w *town) judge(o office, raw []byte, rev crm.Rev) crm.Decision {
+	m, err := crm.DecodeMutation(raw)
 	if err != nil {
 		w.Fatal(err)
 	}
@@ -118,12 +120,12 @@ func (w *town) judge(o office, raw []byte, rev Rev) Decision {
 // decide has the masters judge a Mutation. What stood before and does not now is
 // in the past of its author's screen, or on the attention list.
 func (w *town) decide(raw []byte, seen screen) {
-	m, _ := DecodeMutation(raw)
+	m, _ := crm.DecodeMutation(raw)
 	before := w.masters.values()
 	w.masters.rev++
 	d := w.judge(w.masters, raw, w.masters.rev)
 	w.masters.last[m.Node] = m.Seq
-	if d.Outcome.Kind == Rejected {
+	if d.Outcome.Kind == crm.Rejected {
 		w.Fatalf("%+v", d.Outcome)
 	}
 	after, kept := w.masters.values(), w.masters.kept(w.tb)
@@ -143,33 +145,33 @@ func (w *town) decide(raw []byte, seen screen) {
 type authors map[string]screen
 
 func newTown(t *rapid.T, tb testing.TB) *town {
-	w := &town{T: t, tb: tb, timeline: 1, masters: office{newBook(tb), Lineage{Timeline: 1}, map[string]bool{}}}
-	w.masters.decide(tb, townHome, 1, create(16, townRecord, txt(townText, "start"), Input{townTags, ChoicesValue("first")}))
+	w := &town{T: t, tb: tb, timeline: 1, masters: office{newBook(tb), crm.Lineage{Timeline: 1}, map[string]bool{}}}
+	w.masters.decide(tb, townHome, 1, create(16, townRecord, txt(townText, "start"), crm.Input{Field: townTags, Value: crm.ChoicesValue("first")}))
 	maps.Copy(w.masters.past, w.masters.values())
 	for i := range 3 {
-		w.branches = append(w.branches, &branch{node: NodeID(2 + i), base: w.masters.clone()})
+		w.branches = append(w.branches, &branch{node: crm.NodeID(2 + i), base: w.masters.clone()})
 	}
 	w.backups = []office{w.masters.clone()}
 	return w
 }
 
 // draw returns the op of somebody who has a screen in front of them.
-func (w *town) draw(seen screen) Op {
+func (w *town) draw(seen screen) crm.Op {
 	w.written++
 	v := fmt.Sprintf("v%d", w.written)
-	op := Op{Kind: OpPatch, Entity: 16, Record: townRecord, Seen: seen.token}
+	op := crm.Op{Kind: crm.OpPatch, Entity: 16, Record: townRecord, Seen: seen.token}
 	switch rapid.IntRange(0, 3).Draw(w.T, "kind") {
 	case 0:
-		op.Kind, op.Cells = OpSetAdd, []Input{{townTags, ChoicesValue("t" + v)}}
+		op.Kind, op.Cells = crm.OpSetAdd, []crm.Input{{Field: townTags, Value: crm.ChoicesValue("t" + v)}}
 	case 1: // the whole set, as the screen shows it, without one element
 		tags := slices.Sorted(maps.Keys(seen.shown))
 		tags = slices.DeleteFunc(tags, func(s string) bool { return s[0] != 't' })
 		if len(tags) > 0 {
 			tags[0] = "t" + v
 		}
-		op.Cells = []Input{{townTags, ChoicesValue(append(tags, "t"+v)...)}}
+		op.Cells = []crm.Input{{Field: townTags, Value: crm.ChoicesValue(append(tags, "t"+v)...)}}
 	default:
-		op.Cells = []Input{txt(townText, v)}
+		op.Cells = []crm.Input{txt(townText, v)}
 	}
 	return op
 }
@@ -191,12 +193,12 @@ func TestFork_NothingIsOverwrittenSilently(t *testing.T) {
 			"visit": func(*rapid.T) { look(w.masters) },
 			"edit": func(*rapid.T) {
 				br, seen := anyBranch(), anyScreen()
-				req := Request{Actor: "ann", Intent: "x", Ops: []Op{w.draw(seen)}}
+				req := crm.Request{Actor: "ann", Intent: "x", Ops: []crm.Op{w.draw(seen)}}
 				m := req.Mutation(br.node, br.base.lineage)
 				br.hlc = br.hlc.Next(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
-				m.Incarnation, m.Seq, m.Prev, m.HLC = 1, Seq(len(br.sent)+1), br.chain, br.hlc
-				raw := AppendMutation(nil, m)
-				br.sent, br.chain, by[string(raw)] = append(br.sent, raw), Chain(br.chain, raw), seen
+				m.Incarnation, m.Seq, m.Prev, m.HLC = 1, crm.Seq(len(br.sent)+1), br.chain, br.hlc
+				raw := crm.AppendMutation(nil, m)
+				br.sent, br.chain, by[string(raw)] = append(br.sent, raw), crm.Chain(br.chain, raw), seen
 			},
 			"push": func(*rapid.T) {
 				br := anyBranch()
@@ -211,10 +213,10 @@ func TestFork_NothingIsOverwrittenSilently(t *testing.T) {
 			},
 			"headOffice": func(*rapid.T) {
 				seen := anyScreen()
-				req := Request{Actor: "boss", Intent: "x", Ops: []Op{w.draw(seen)}}
+				req := crm.Request{Actor: "boss", Intent: "x", Ops: []crm.Op{w.draw(seen)}}
 				m := req.Mutation(townHome, w.masters.lineage)
-				m.Incarnation, m.Seq, m.HLC = 1, w.masters.last[townHome]+1, NewHLC(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
-				w.decide(AppendMutation(nil, m), seen)
+				m.Incarnation, m.Seq, m.HLC = 1, w.masters.last[townHome]+1, crm.NewHLC(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
+				w.decide(crm.AppendMutation(nil, m), seen)
 			},
 			"backUp": func(*rapid.T) { w.backups = append(w.backups, w.masters.clone()) },
 			"restore": func(rt *rapid.T) {

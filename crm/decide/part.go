@@ -1,21 +1,23 @@
-package crm
+package decide
 
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 // part undoes the merge of a record: it comes back as it was, with what led to it and has
 // not been moved since, and the other one gives back what it got from it, unless somebody
 // has changed that.
-func (d *decider) part(e *Entity, id RecordID) error {
-	merge, err := d.record(EntityMerge, MergeID(e.ID, id))
+func (d *decider) part(e *crm.Entity, id crm.RecordID) error {
+	merge, err := d.record(crm.EntityMerge, crm.MergeID(e.ID, id))
 	if err != nil {
 		return err
 	}
-	into, err := ParseRecordID(merge.Value(MergeInto).Str())
+	into, err := crm.ParseRecordID(merge.Value(crm.MergeInto).Str())
 	if err != nil {
-		return reject(CodeInvalid, e.Name, "the record of its merge is damaged: %v", err)
+		return reject(crm.CodeInvalid, e.Name, "the record of its merge is damaged: %v", err)
 	}
 	kept, err := d.record(e.ID, into)
 	if err != nil {
@@ -23,7 +25,7 @@ func (d *decider) part(e *Entity, id RecordID) error {
 	}
 	if kept == nil || kept.Deleted {
 		if later, err := d.survivor(e.ID, into); later != nil || err != nil {
-			return reject(CodeGuard, e.Name, "the record that it was merged into has been merged into %s since; undo that first", e.TitleOf(later))
+			return reject(crm.CodeGuard, e.Name, "the record that it was merged into has been merged into %s since; undo that first", e.TitleOf(later))
 		}
 	}
 	gone, err := d.revive(e, id, merge)
@@ -39,41 +41,34 @@ func (d *decider) part(e *Entity, id RecordID) error {
 		return err
 	}
 	merge = d.edit(merge)
-	d.tell(merge, MergeStatus, ChoiceValue(statusUndone))
+	d.tell(merge, crm.MergeStatus, crm.ChoiceValue(crm.StatusUndone))
 	merge.Entered = d.env.Rev // to be sent whole: replicas forget the values too
-	merge.Cells = slices.DeleteFunc(merge.Cells, func(c Cell) bool { return c.Field >= goneCells || c.Field == MergeMoved || c.Field == MergeTitle })
+	merge.Cells = slices.DeleteFunc(merge.Cells, func(c crm.Cell) bool {
+		return c.Field >= crm.GoneCells || c.Field == crm.MergeMoved || c.Field == crm.MergeTitle
+	})
 	return d.moveMerges(gone)
-}
-
-// MergeUndone returns the Rev at which the merge that r records was undone. It returns 0
-// if the merge stands or r is not a merge record.
-func (r *Record) MergeUndone() Rev {
-	if r.Entity != EntityMerge || r.Value(MergeStatus).Str() != statusUndone {
-		return 0
-	}
-	return r.Cell(MergeStatus).Stamp.Rev
 }
 
 // revive makes the merged record again from what the merge record has of it: its tombstone
 // may be gone.
-func (d *decider) revive(e *Entity, id RecordID, merge *Record) (*Record, error) {
+func (d *decider) revive(e *crm.Entity, id crm.RecordID, merge *crm.Record) (*crm.Record, error) {
 	old, err := d.record(e.ID, id)
 	if err != nil {
 		return nil, err
 	}
 	fresh := old == nil
 	if fresh {
-		old = &Record{Entity: e.ID, ID: id}
+		old = &crm.Record{Entity: e.ID, ID: id}
 	}
 	r := d.edit(old)
 	if fresh {
 		d.was[len(d.was)-1] = nil
 	}
 	r.Cells, r.Deleted, r.Entered = nil, false, d.env.Rev
-	r.Territory = TerritoryID(merge.Value(MergeTerritory).Int())
+	r.Territory = crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())
 	for _, c := range merge.Cells {
-		if c.Field >= goneCells && c.Field < priorCells {
-			c.Field -= goneCells
+		if c.Field >= crm.GoneCells && c.Field < crm.PriorCells {
+			c.Field -= crm.GoneCells
 			r.Cells = append(r.Cells, c)
 		}
 	}
@@ -85,72 +80,66 @@ func (d *decider) revive(e *Entity, id RecordID, merge *Record) (*Record, error)
 }
 
 // giveBack takes out of kept what the merge, or its author, has put there.
-func (d *decider) giveBack(e *Entity, merge, kept *Record) error {
+func (d *decider) giveBack(e *crm.Entity, merge, kept *crm.Record) error {
 	if err := d.writable(e, kept.Territory); err != nil {
 		return err
 	}
 	kept = d.edit(kept)
 	before := kept.Clone()
 	for _, prior := range merge.Cells {
-		if prior.Field < priorCells {
+		if prior.Field < crm.PriorCells {
 			continue
 		}
-		prior.Field -= priorCells
+		prior.Field -= crm.PriorCells
 		f, cur := e.FieldByID(prior.Field), kept.Cell(prior.Field)
 		if f == nil || cur == nil {
 			continue
 		}
-		from := merge.Cell(prior.Field + goneCells)
+		from := merge.Cell(prior.Field + crm.GoneCells)
 		switch {
-		case sameEdit(cur.Stamp, merge.Cell(FieldCreatedAt).Stamp):
+		case sameEdit(cur.Stamp, merge.Cell(crm.FieldCreatedAt).Stamp):
 			prior.Stamp.Rev = d.env.Rev
-			kept.set(prior)
-		case f.Kind == Choices:
+			kept.SetCell(prior)
+		case f.Kind == crm.Choices:
 			d.divideSets(kept, prior, from)
-		case f.Rule() == Counter && from != nil:
-			if err := d.count(kept, f, from.Value.negative()); err != nil {
+		case f.Rule() == crm.Counter && from != nil:
+			if err := d.count(kept, f, from.Value.Negate()); err != nil {
 				return err
 			}
 		case from != nil && sameEdit(cur.Stamp, from.Stamp):
 			prior.Stamp.Rev = d.env.Rev
-			kept.set(prior)
+			kept.SetCell(prior)
 		}
 	}
 	return d.resettle(e, before, kept)
 }
 
 // divideSets removes the elements that came with the merged record.
-func (d *decider) divideSets(kept *Record, prior Cell, from *Cell) {
+func (d *decider) divideSets(kept *crm.Record, prior crm.Cell, from *crm.Cell) {
 	if from == nil {
 		return
 	}
-	cur, out := kept.Cell(prior.Field), map[string]Stamp{}
-	for i, elem := range cur.Value.set {
-		at, came := slices.BinarySearch(from.Value.set, elem)
-		if !came || !sameEdit(cur.Elems[i], from.Elems[at]) || slices.Contains(prior.Value.set, elem) {
+	cur, out := kept.Cell(prior.Field), map[string]crm.Stamp{}
+	for i, elem := range cur.Value.Set() {
+		at, came := slices.BinarySearch(from.Value.Set(), elem)
+		if !came || !sameEdit(cur.Elems[i], from.Elems[at]) || slices.Contains(prior.Value.Set(), elem) {
 			out[elem] = cur.Elems[i]
 		}
 	}
 	d.putSet(kept, prior.Field, out)
 }
 
-// negative returns -v of a number.
-func (v Value) negative() Value {
-	v.num = -v.num
-	return v
-}
-
 // moveBack has the links that the merge has moved lead to the record again, but for those
 // that somebody has changed since.
-func (d *decider) moveBack(merge, gone *Record, into RecordID) error {
+func (d *decider) moveBack(merge, gone *crm.Record, into crm.RecordID) error {
 	for b := movedOf(merge); len(b) > 0; b = b[movedSize:] {
-		c := d.Schema().EntityByID(EntityID(binary.BigEndian.Uint16(b)))
+		c := d.Schema().EntityByID(crm.EntityID(binary.BigEndian.Uint16(b)))
 		if c == nil {
 			continue
 		}
-		id := FieldID(binary.BigEndian.Uint16(b[2:]))
+		id := crm.FieldID(binary.BigEndian.Uint16(b[2:]))
 		f := c.FieldByID(id)
-		r, err := d.record(c.ID, RecordID(b[4:movedSize]))
+		r, err := d.record(c.ID, crm.RecordID(b[4:movedSize]))
 		if err != nil {
 			return err
 		}

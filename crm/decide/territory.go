@@ -1,18 +1,22 @@
-package crm
+package decide
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
 // territoryField is the field of a root entity that says where its tree lives.
 const territoryField = "territory"
 
 // settle sets a record's root and territory from its entity and parent.
-func (d *decider) settle(e *Entity, r *Record) error {
+func (d *decider) settle(e *crm.Entity, r *crm.Record) error {
 	switch {
-	case e.Home == HomeShared:
-		d.place(r, RecordID{}, Shared)
+	case e.Home == crm.HomeShared:
+		d.place(r, crm.RecordID{}, crm.Shared)
 		return nil
-	case e.Home == HomeHeadOffice:
-		d.place(r, RecordID{}, HeadOffice)
+	case e.Home == crm.HomeHeadOffice:
+		d.place(r, crm.RecordID{}, crm.HeadOffice)
 		return nil
 	case e.Parent == "" && e.Field(territoryField) != nil:
 		return d.settleRoot(e, r)
@@ -21,7 +25,7 @@ func (d *decider) settle(e *Entity, r *Record) error {
 }
 
 // place moves r; Entered is the Rev from which the territory's replicas lack it.
-func (d *decider) place(r *Record, root RecordID, t TerritoryID) {
+func (d *decider) place(r *crm.Record, root crm.RecordID, t crm.TerritoryID) {
 	r.Root = root
 	if r.Territory != t {
 		r.Territory, r.Entered = t, d.env.Rev
@@ -30,7 +34,7 @@ func (d *decider) place(r *Record, root RecordID, t TerritoryID) {
 
 // placeAtHome leaves r in its territory. A new record goes where its author is at
 // home; who restores or edits it later, elsewhere, does not take it along.
-func (d *decider) placeAtHome(r *Record, root RecordID) {
+func (d *decider) placeAtHome(r *crm.Record, root crm.RecordID) {
 	t := r.Territory
 	if t == 0 {
 		t = d.env.Home
@@ -38,7 +42,7 @@ func (d *decider) placeAtHome(r *Record, root RecordID) {
 	d.place(r, root, t)
 }
 
-func (d *decider) settleRoot(e *Entity, r *Record) error {
+func (d *decider) settleRoot(e *crm.Entity, r *crm.Record) error {
 	code := r.Value(e.Field(territoryField).ID).Str()
 	if code == "" {
 		d.placeAtHome(r, r.ID)
@@ -48,17 +52,17 @@ func (d *decider) settleRoot(e *Entity, r *Record) error {
 	if err != nil {
 		return err
 	}
-	if !ok || t == HeadOffice {
-		return reject(CodeNotFound, territoryField, "no territory %q", clip(code))
+	if !ok || t == crm.HeadOffice {
+		return reject(crm.CodeNotFound, territoryField, "no territory %q", crm.Clip(code))
 	}
 	d.place(r, r.ID, t)
 	return nil
 }
 
-func (d *decider) settleChild(e *Entity, r *Record) error {
+func (d *decider) settleChild(e *crm.Entity, r *crm.Record) error {
 	f := e.Field(e.Parent)
 	if f == nil || r.Value(f.ID).IsNull() {
-		d.placeAtHome(r, RecordID{})
+		d.placeAtHome(r, crm.RecordID{})
 		return nil
 	}
 	target := d.Schema().Entity(f.Target)
@@ -76,8 +80,8 @@ func (d *decider) settleChild(e *Entity, r *Record) error {
 		}
 	}
 	if parent == nil {
-		if d.env.Rev == Pending {
-			d.place(r, RecordID{}, d.env.Home)
+		if d.env.Rev == crm.Pending {
+			d.place(r, crm.RecordID{}, d.env.Home)
 			return nil
 		}
 		return d.missing(target, r.Value(f.ID).Link())
@@ -88,13 +92,13 @@ func (d *decider) settleChild(e *Entity, r *Record) error {
 
 // resettle moves a record and its tree if the edit changed its parent or
 // territory, all at this Rev.
-func (d *decider) resettle(e *Entity, before, r *Record) error {
+func (d *decider) resettle(e *crm.Entity, before, r *crm.Record) error {
 	moving := e.Parent
 	if moving == "" {
 		moving = territoryField
 	}
 	f := e.Field(moving)
-	if f == nil || e.Home != HomeRoot || before.Value(f.ID).Equal(r.Value(f.ID)) {
+	if f == nil || e.Home != crm.HomeRoot || before.Value(f.ID).Equal(r.Value(f.ID)) {
 		return nil
 	}
 	if err := d.settle(e, r); err != nil {
@@ -109,11 +113,11 @@ func (d *decider) resettle(e *Entity, before, r *Record) error {
 	if e.Parent == "" {
 		return d.moveAll(r)
 	}
-	return d.moveTree(e, r, map[RecordID]bool{})
+	return d.moveTree(e, r, map[crm.RecordID]bool{})
 }
 
 // moveAll takes every record of the account r along.
-func (d *decider) moveAll(r *Record) error {
+func (d *decider) moveAll(r *crm.Record) error {
 	for child, err := range d.Under(r.ID) {
 		if err != nil {
 			return err
@@ -129,7 +133,7 @@ func (d *decider) moveAll(r *Record) error {
 }
 
 // take puts child where parent is and returns it as it is then.
-func (d *decider) take(child, parent *Record) *Record {
+func (d *decider) take(child, parent *crm.Record) *crm.Record {
 	if w := d.work[child.ID]; w != nil {
 		child = w
 	}
@@ -142,7 +146,7 @@ func (d *decider) take(child, parent *Record) *Record {
 
 // moveTree takes along the records whose parent chain leads to r. Parents may
 // form a ring, so done holds what was visited.
-func (d *decider) moveTree(e *Entity, r *Record, done map[RecordID]bool) error {
+func (d *decider) moveTree(e *crm.Entity, r *crm.Record, done map[crm.RecordID]bool) error {
 	done[r.ID] = true
 	if err := d.moveMerges(r); err != nil {
 		return err
@@ -152,7 +156,7 @@ func (d *decider) moveTree(e *Entity, r *Record, done map[RecordID]bool) error {
 		if c.Parent == "" || f.Target != e.Name {
 			continue
 		}
-		for child, err := range d.Children(Child{c, f}, r.ID) {
+		for child, err := range d.Children(crm.Child{Entity: c, Field: f}, r.ID) {
 			if err != nil {
 				return err
 			}
@@ -168,7 +172,7 @@ func (d *decider) moveTree(e *Entity, r *Record, done map[RecordID]bool) error {
 }
 
 // owned deletes or restores what r owns, as r was.
-func (d *decider) owned(e *Entity, r *Record, children func(Child, RecordID) iter.Seq2[*Record, error], pick func(*Record) bool, deleted bool) error {
+func (d *decider) owned(e *crm.Entity, r *crm.Record, children func(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error], pick func(*crm.Record) bool, deleted bool) error {
 	for _, c := range d.Schema().Owned(e) {
 		for child, err := range children(c, r.ID) {
 			if err != nil {

@@ -1,0 +1,53 @@
+package decide
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// numberDocument fills the empty series fields of a new record with the next numbers of the
+// masters' series. It skips numbers that somebody has entered by hand.
+func (d *decider) numberDocument(e *crm.Entity, r *crm.Record) error {
+	if d.env.LastNumber == nil {
+		return nil
+	}
+	for _, f := range e.Fields {
+		if f.Series == "" || f.Retired || !r.Value(f.ID).IsNull() {
+			continue
+		}
+		n, err := d.lastNumber(e, f)
+		for taken := true; taken && err == nil; {
+			n++
+			taken, err = d.numberTaken(e, f, crm.DocumentNumber(f.Series, n))
+		}
+		if err != nil {
+			return err
+		}
+		if d.numbers == nil {
+			d.numbers = map[string]int64{}
+		}
+		d.numbers[f.Series] = n
+		d.put(r, f.ID, crm.DocumentNumber(f.Series, n))
+	}
+	return nil
+}
+
+func (d *decider) lastNumber(e *crm.Entity, f *crm.Field) (int64, error) {
+	if n, ok := d.numbers[f.Series]; ok {
+		return n, nil
+	}
+	return d.env.LastNumber(e, f)
+}
+
+// numberTaken reports whether a record has the number, or an op of this Mutation enters it.
+func (d *decider) numberTaken(e *crm.Entity, f *crm.Field, number crm.Value) (bool, error) {
+	enters := func(op crm.Op) bool {
+		return op.Entity == e.ID && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && c.Value.Equal(number) })
+	}
+	if slices.ContainsFunc(d.m.Ops, enters) {
+		return true, nil
+	}
+	_, taken, err := d.Lookup(e, f, number)
+	return taken, err
+}
