@@ -17,7 +17,7 @@ TAGS = grafana
 E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./configs/monitoring ./server ./server/httpapi ./cmd/tradepost
 E2E_PROGRAMS = chromium prometheus promtool minio nft ip tc
 # Packages whose goroutines share state.
-RACE_PACKAGES = ./master ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
+RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
@@ -124,9 +124,9 @@ lint:
 layers:
 	$(GOTEST) -run 'TestLayers|TestPackageDocs' ./test/repo
 
-# The generated dashboards against Grafana's schemas.
+# The embedded dashboards against their generator.
 dashboards:
-	$(GOTEST) -tags grafana -run TestDashboards_Schema ./configs/monitoring
+	$(GOTEST) -tags grafana ./configs/grafana/gen
 
 # The race detector needs cgo, and so a C compiler.
 race:

@@ -3,15 +3,15 @@
 //
 // The way of an edit through a master:
 //
-//	session → upstream → propose → Raft → FSM.push → crm.Decide → store
+//	session → upstream → propose → Raft → FSM.push → decide.Decide → store
 //	             ↘ session.Link, on a master that does not lead
 //	store → commit to bbolt → session → replica
 //
 // [Open] opens the files and starts Raft; [Master.Run] owns every goroutine and
 // ends with its context. The [FSM] (entry.go, fsm.go, evaluate.go) is the decided
 // state as a function of a log of entries. The ledger (raft.go, raftfsm.go,
-// logstore.go, snapshot.go, transport.go, watchdog.go) makes that log with the
-// other masters. The node around it serves replicas and other masters
+// snapshot.go, transport.go, watchdog.go) makes that log with the other masters,
+// and package raftlog stores it. The node around it serves replicas and other masters
 // (upstream.go, package syncserver), joining nodes (join.go), and this process's own
 // readers and writers (read.go, author.go, changes.go).
 //

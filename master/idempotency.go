@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -42,7 +43,7 @@ func (m *Master) Recall(ctx context.Context, id crm.KeyID, latest bool) (k *crm.
 // A master's edit whose key is in use is rejected without a review item: it was never acknowledged,
 // and its caller gets the outcome of the first. A replica has acknowledged its edit, so that is
 // decided as usual, and the key stays with the first.
-func (f *FSM) decideOnce(m *mutation, env crm.Env, who *member, receivedMillis int64) (crm.Decision, error) {
+func (f *FSM) decideOnce(m *mutation, env decide.Env, who *member, receivedMillis int64) (crm.Decision, error) {
 	if m.Key == nil {
 		return f.safeDecide(m, env)
 	}

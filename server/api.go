@@ -11,6 +11,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/jobs"
+	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -18,6 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/gossip"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/web"
@@ -37,7 +39,7 @@ func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
 		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.hints},
 		Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Authenticate: n.authenticate, Check: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, Wan: n.env.Wan, Prober: n.prober,
-		Web: web.Files(), Colour: n.set.Company.Colour, Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: ranges(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics,
+		Web: web.Files(), Colour: n.set.Company.Colour, Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: config.Prefixes(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics,
 	}
 	if n.replica != nil {
 		c.Outbox, c.Locked = n.outbox, func() error { return n.lease.allow(auth.Locked) }
@@ -51,8 +53,16 @@ func (n *Node) apiConfig() httpapi.Config {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	return jobs.Config{Dir: n.set.data("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
+	return jobs.Config{Dir: n.set.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
 		Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
+}
+
+func (n *Node) retention() *privacy.Retention {
+	return &privacy.Retention{Node: n.API(), Self: n.id.Node, Leading: n.master.Leading, Purge: n.purge, Forget: n.master.Forget, Now: n.env.Now, Rand: n.env.Rand, Logger: n.log()}
+}
+
+func (n *Node) resealer() *privacy.Resealer {
+	return &privacy.Resealer{Node: n.API(), Site: n.id.Site, Keys: n.keys, Leading: func() bool { return n.master.Status().Leads }, Now: n.env.Now, Logger: n.log()}
 }
 
 func (n *Node) authenticate(header string) (string, error) {

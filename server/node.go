@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"log/slog"
@@ -12,7 +11,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -35,6 +33,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/replica"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
@@ -45,9 +45,9 @@ var (
 
 // A Node is one running process: exactly one of master and replica is set.
 type Node struct {
-	id         Identity
-	set        Settings
-	env        Env
+	id         datadir.Identity
+	set        config.Settings
+	env        config.Env
 	master     *master.Master
 	replica    *replica.Replica
 	gossip     *gossip.Gossip // a replica's; a master runs its own
@@ -67,13 +67,12 @@ type Node struct {
 	gate       *identity.Gate   // nil without HTTP
 	portal     *identity.Portal // nil without HTTP
 	keys       *keyring.Keeper
-	noting     sync.Mutex      // held by who adds to the list of erased persons
-	talk       *keyring.Keeper // keys of gossip
-	joinedWith []byte          // key of gossip that the node was given when it joined; nil: it does not gossip
-	askKeys    *tls.Config     // client side of asking another node for keys
+	keySync    keySync
+	gossipKeys gossipKeyring
 	backups    *backup.Scheduler
 	rollouts   rollouts
 	fleet      fleet
+	fleetSync  fleetSync
 	orders     orders
 	app        *app.App
 	http       *httpapi.Server
@@ -82,12 +81,12 @@ type Node struct {
 
 // Open opens the node that lives in s.Dir and its ports; nothing is answered
 // before Run. If it fails nothing stays open.
-func Open(s Settings, env Env) (*Node, error) {
-	env = env.real()
+func Open(s config.Settings, env config.Env) (*Node, error) {
+	env = env.WithDefaults()
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	id, release, err := enter(s, env)
+	id, release, err := datadir.Enter(s, env)
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +95,7 @@ func Open(s Settings, env Env) (*Node, error) {
 		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
 	}
 	n := &Node{id: id, set: s, env: env, registry: prometheus.NewRegistry()}
+	n.keySync.node, n.gossipKeys.node, n.fleetSync.node = n, n, n
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	build := meter.Gauges("build_info", "Which build this is; always 1.", "version", "goversion")
@@ -117,21 +117,21 @@ func (n *Node) open() error {
 	if err != nil {
 		return err
 	}
-	if err := n.id.bears(cert.Identity); err != nil {
+	if err := n.id.CheckCertificate(cert.Identity); err != nil {
 		return err
 	}
 	n.cert, n.ca = cert, ca
-	n.watchGossipKey()
+	n.gossipKeys.registerMetrics()
 	if err := n.openTracer(); err != nil {
 		return err
 	}
 	if err := fscrypt.MustBeOpen(n.set.Dir); err != nil {
 		return err
 	}
-	if n.tokens, err = auth.LoadTokens(n.set.data()); err != nil {
+	if n.tokens, err = auth.LoadTokens(n.set.DataPath()); err != nil {
 		return err
 	}
-	if n.uses, err = auth.LoadUses(n.set.data()); err != nil {
+	if n.uses, err = auth.LoadUses(n.set.DataPath()); err != nil {
 		return err
 	}
 	if !n.env.NoHTTP {
@@ -186,35 +186,10 @@ func (n *Node) open() error {
 func (n *Node) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var loops []func(context.Context) error
-	if n.master != nil {
-		loops = append(loops, n.master.Run, n.keepPrivacy, n.reseal)
-		if n.id.Bootstrap {
-			loops = append(loops, n.bootstrap)
-		}
-	} else {
-		loops = append(loops, n.replica.Run, n.lease.run)
-	}
-	loops = append(loops, n.keepCertificate)
-	loops = append(loops, n.keepKeys)
-	loops = append(loops, n.scrubbers()...)
-	if n.gossip != nil {
-		loops = append(loops, n.gossip.Run)
-	}
-	if n.tracer != nil {
-		loops = append(loops, n.tracer.Run)
-	}
-	if n.backups != nil {
-		loops = append(loops, n.backups.Run)
-	}
-	if n.jobs != nil {
-		loops = append(loops, n.jobs.Run)
-	}
 	if n.http != nil {
 		n.orders.begin(ctx, n)
-		loops = append(loops, n.orders.run, n.rollouts.run, n.app.Run, n.accounts.Run, n.reports.Run)
-		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.keepTold, n.prober.Run)
 	}
+	loops := n.loops()
 	n.announce()
 	stopped := context.AfterFunc(ctx, func() { n.log().Info("the node is stopping") })
 	defer stopped()
@@ -235,6 +210,37 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// loops lists what runs in the background, each in a goroutine of its own.
+func (n *Node) loops() (loops []func(context.Context) error) {
+	if n.master != nil {
+		loops = append(loops, n.master.Run, n.retention().Run, n.resealer().Run)
+		if n.id.Bootstrap {
+			loops = append(loops, n.bootstrap)
+		}
+	} else {
+		loops = append(loops, n.replica.Run, n.lease.Run)
+	}
+	loops = append(loops, n.certRenewer().Run, n.keySync.Run, n.gossipKeys.Run)
+	loops = append(loops, n.scrubbers()...)
+	if n.gossip != nil {
+		loops = append(loops, n.gossip.Run)
+	}
+	if n.tracer != nil {
+		loops = append(loops, n.tracer.Run)
+	}
+	if n.backups != nil {
+		loops = append(loops, n.backups.Run)
+	}
+	if n.jobs != nil {
+		loops = append(loops, n.jobs.Run)
+	}
+	if n.http != nil {
+		loops = append(loops, n.orders.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.reports.Run)
+		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.fleetSync.Run, n.prober.Run)
+	}
+	return loops
 }
 
 // announce logs where the node can be reached.
@@ -277,7 +283,7 @@ func (n *Node) Close() error {
 }
 
 // Identity says who the node is.
-func (n *Node) Identity() Identity { return n.id }
+func (n *Node) Identity() datadir.Identity { return n.id }
 
 // API returns the node for callers in this process. Edits pass every check of [app.App.Write].
 func (n *Node) API() app.Node { return n.app.Trusted(app.System) }
@@ -313,7 +319,7 @@ func (n *Node) AdminToken() (string, error) { return ReadAdminToken(n.set.Dir) }
 func ReadAdminToken(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, "admin.token"))
 	if err != nil {
-		return "", dirError("read token", dir, "%v", err)
+		return "", datadir.Errorf("read token", dir, "%v", err)
 	}
 	return strings.TrimSpace(string(b)), nil
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
 // peering is the httpapi.Peering of a node.
@@ -17,22 +19,22 @@ type peering struct{ n *Node }
 
 func (p peering) Certificates() ([]api.Certificate, error) {
 	n := p.n
-	describe := func(kind string, of Identity, c *x509.Certificate) api.Certificate {
+	describe := func(kind string, of datadir.Identity, c *x509.Certificate) api.Certificate {
 		return api.Certificate{Kind: kind, Node: of.Node, Site: of.Site, Serial: c.SerialNumber.Text(16), Ends: c.NotAfter.UTC()}
 	}
-	list := []api.Certificate{describe("ca", Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
+	list := []api.Certificate{describe("ca", datadir.Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
 	if n.set.WebCert == "" {
 		return list, nil
 	}
 	web, err := tls.LoadX509KeyPair(n.set.WebCert, n.set.WebKey)
 	if err != nil {
-		return nil, badSetting("web_cert", "%v; the node goes on with the pair that it had, and would not start with this one", err)
+		return nil, config.Invalid("web_cert", "%v; the node goes on with the pair that it had, and would not start with this one", err)
 	}
 	return append(list, describe("web", n.id, web.Leaf)), nil
 }
 
 func (p peering) RotateCertificate(ctx context.Context) error {
-	err := p.n.renew(ctx)
+	err := p.n.certRenewer().renew(ctx)
 	if err == nil || p.n.master != nil || crm.CodeOf(err) == crm.CodeRemoved {
 		return err
 	}
@@ -41,7 +43,7 @@ func (p peering) RotateCertificate(ctx context.Context) error {
 }
 
 func (p peering) Gossip() api.Gossip {
-	g := api.Gossip{On: p.n.joinedWith != nil, Members: []api.GossipMember{}, Keys: nameGossipKeys(p.n.talk.Ring(), p.n.env.Now())}
+	g := api.Gossip{On: p.n.gossipKeys.joinedWith != nil, Members: []api.GossipMember{}, Keys: nameGossipKeys(p.n.gossipKeys.keys.Ring(), p.n.env.Now())}
 	for _, m := range p.n.gossiped() {
 		x := api.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
 		if m.RTTKnown {

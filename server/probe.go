@@ -17,7 +17,7 @@ import (
 
 func (n *Node) openProber() (err error) {
 	c := probe.Config{Settings: n.set.WAN, Node: uint32(n.id.Node), Directory: n.locations, Uplinks: n.uplinks, Dial: n.dialProbe,
-		File: n.set.path("wan.json.gz"), Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
+		File: n.set.Path("wan.json.gz"), Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
 		Registry: n.registry, Now: n.env.Now, Logger: n.log()}
 	g := n.gossip
 	if n.master != nil {
@@ -69,7 +69,7 @@ func (n *Node) answerPeer(ctx context.Context, c net.Conn, from crm.NodeID) erro
 	if t, ok := c.(*tls.Conn); ok && t.ConnectionState().NegotiatedProtocol == auth.ALPNProbe {
 		return n.prober.Answer(ctx, c, uint32(from))
 	}
-	return n.answerFleet(ctx, c, from)
+	return n.fleetSync.answer(ctx, c, from)
 }
 
 // locations reads where nodes and sites are. A node is in its own city, else in that of its site, else at its site.

@@ -30,6 +30,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -109,11 +110,11 @@ func newInputRig(t *testing.T) *inputRig {
 	http.DefaultTransport = &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return host.Dial(ctx, addr) }}
 	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 	listen := func(addr string) (net.Listener, error) { return host.Listen(port(addr)) }
-	env := server.Env{Logger: slog.New(slog.DiscardHandler), Drain: true, Dial: host.Dial, Listen: listen, ListenHTTP: listen,
+	env := config.Env{Logger: slog.New(slog.DiscardHandler), Drain: true, Dial: host.Dial, Listen: listen, ListenHTTP: listen,
 		ListenPacket: func(addr string) (net.PacketConn, error) { return host.ListenPacket(port(addr)) }}
-	settings := server.DefaultSettings()
+	settings := config.Default()
 	settings.Dir = filepath.Join(t.TempDir(), "hq")
-	settings.Listen = server.Addresses{HTTP: "127.0.0.1:7300", Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401"}
+	settings.Listen = config.Addresses{HTTP: "127.0.0.1:7300", Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401"}
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: settings, Site: "hq"}, env)
 	must(t, err)
 	node, err := server.Open(settings, env)

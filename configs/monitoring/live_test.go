@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,9 +27,11 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/configs/grafana"
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/demo"
 )
 
@@ -62,12 +65,12 @@ func newLive(t *testing.T) *live {
 	backups := t.TempDir()
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
-	l.Cluster, err = demo.New(t.Context(), demo.Options{Cities: []string{"Madrid", "Warsaw"}, Dir: t.TempDir(), Configure: func(s *server.Settings) {
-		s.OpenMetrics, s.Traces = true, server.Traces{Endpoint: traces.URL, Sample: 1}
+	l.Cluster, err = demo.New(t.Context(), demo.Options{Cities: []string{"Madrid", "Warsaw"}, Dir: t.TempDir(), Configure: func(s *config.Settings) {
+		s.OpenMetrics, s.Traces = true, config.Traces{Endpoint: traces.URL, Sample: 1}
 		if filepath.Base(s.Dir) == "m1" {
 			s.Backup.Target, s.Backup.Recipients = backups, []string{key.Recipient().String()}
 		}
-	}}, server.Env{Logger: slog.New(slog.DiscardHandler)})
+	}}, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	must(t, err)
 	t.Cleanup(func() { must(t, l.Close()) })
 	return l
@@ -247,10 +250,16 @@ func (l *live) testCatalogue(t *testing.T) {
 	golden(t, "catalogue.yaml", append([]byte("# Written by TestLive from what nodes register.\n"), b...))
 }
 
+type query struct{ expr, legend string }
+
+type object = map[string]any
+
+var catalogue = sync.OnceValue(Catalogue)
+
 // panelQueries returns what Grafana would ask for the dashboards, read from their JSON.
 func panelQueries(t *testing.T) (out []query) {
 	chosen := strings.NewReplacer("$job", DefaultJob, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
-	for _, d := range Dashboards() {
+	for _, d := range grafana.Dashboards() {
 		var page struct {
 			Panels []struct {
 				Targets []struct{ Expr, LegendFormat string }

@@ -90,6 +90,9 @@ func TestLayers_ImportsGoDown(t *testing.T) {
 		if pkg == "crm" && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: package crm imports only the standard library", file, imported)
 		}
+		if pkg == "crm/decide" && imported != module+"crm" && strings.Contains(imported, ".") {
+			t.Errorf("%s imports %s: the decision imports only crm and the standard library", file, imported)
+		}
 		dep, ours := strings.CutPrefix(imported, module)
 		switch from, to := folder(pkg), folder(dep); {
 		case !ours || from == to:
@@ -154,14 +157,9 @@ func TestLayers_HTTPDoesNotReadTheStore(t *testing.T) {
 	})
 }
 
-// maintenance lists the files of the server that commit to the node without app.Write. They edit
-// on the node's own behalf, never for a caller. Do not add to the list.
-var maintenance = []string{"server/erased.go", "server/orders.go", "server/privacy.go", "server/reseal.go"}
-
 // TestLayers_CommitsGoThroughApp looks for calls of Node.Commit, which has two arguments where
 // App.Commit has three. The demo calls it on App.Trusted, which runs app.Write.
 func TestLayers_CommitsGoThroughApp(t *testing.T) {
-	var found []string
 	sources(t, func(file, pkg string) {
 		if slices.Contains([]string{"app", "replica", "master", "test"}, folder(pkg)) || pkg == "server/demo" {
 			return
@@ -173,20 +171,17 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 		ast.Inspect(f, func(n ast.Node) bool {
 			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) == 2 {
 				if sel, ok := call.Fun.(*ast.SelectorExpr); ok && sel.Sel.Name == "Commit" {
-					found = append(found, file)
+					t.Errorf("%s calls Node.Commit: use app.Write", file)
 				}
 			}
 			return true
 		})
 	})
-	if found = slices.Compact(found); !slices.Equal(found, maintenance) {
-		t.Errorf("Node.Commit is called in %v, want only in %v: use app.Write", found, maintenance)
-	}
 }
 
 // callers are the files that may make an HTTP client: they call nodes, at addresses that whoever
 // started them has given. All else goes through package egress.
-var callers = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/root.go", "cmd/tradepost/completion.go", "cmd/tradepost/doctor.go", "server/demo/desk.go",
+var callers = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/cli/env.go", "cmd/tradepost/cli/completion.go", "cmd/tradepost/cli/agent/doctor.go", "server/demo/desk.go",
 	"test/e2e/place.go", "test/e2e/post.go", "test/e2e/proof.go"}
 
 // TestEgress looks for ways past the client that refuses private networks.

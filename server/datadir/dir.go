@@ -1,0 +1,184 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/server/config"
+)
+
+// IdentityFiles, with node.json, make a directory that of a master whom the branches trust. The keys
+// of sealed fields are not among them: an erasure destroys keys, and could not in old backups.
+var IdentityFiles = []string{"ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token", ErasedFile}
+
+// CopyIdentity keeps a list of erased persons that is there already: it is the newer one.
+func CopyIdentity(from, to string) error {
+	id, err := ReadIdentity(from)
+	if err != nil {
+		return err
+	}
+	for _, name := range IdentityFiles {
+		b, err := os.ReadFile(filepath.Join(from, name))
+		if errors.Is(err, fs.ErrNotExist) || name == ErasedFile && PathExists(filepath.Join(to, name)) {
+			continue
+		}
+		if err == nil {
+			err = atomicfile.Write(filepath.Join(to, name), b, 0o600)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	id.Bootstrap = false // else the copy would begin an empty cluster
+	return WriteIdentity(to, id)
+}
+
+// identityFormat is the version of node.json.
+const identityFormat = 1
+
+// An Identity is the content of node.json.
+type Identity struct {
+	Format    int        `json:"format"`
+	Cluster   string     `json:"cluster"`
+	Role      auth.Role  `json:"role"`
+	Site      string     `json:"site"`
+	Node      crm.NodeID `json:"node"`
+	Masters   []string   `json:"masters"`              // sync addresses known when it joined
+	RaftPeers []string   `json:"raft_peers,omitempty"` // of a master: the others' Raft addresses when it joined
+	Bootstrap bool       `json:"bootstrap,omitempty"`  // the first master, which starts the cluster
+	City      string     `json:"city,omitempty"`       // given when it was made; it counts while the settings name none
+	Country   string     `json:"country,omitempty"`    // of that city
+}
+
+// Errorf returns an error of code invalid about the file or directory named item.
+func Errorf(op, item, format string, args ...any) error {
+	return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: fmt.Sprintf(format, args...)}
+}
+
+// Exists reports whether a node has been made in dir, or may have been: it cannot be looked into.
+func Exists(dir string) bool { return !Missing(filepath.Join(dir, "node.json")) }
+
+// Prepare makes the directory and refuses one that holds a node already.
+func Prepare(op, dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
+		return Errorf(op, dir, "the directory holds a node already; run it with `tradepost serve --dir %s`, or choose another directory", dir)
+	}
+	if err := MakeDir(dir); err != nil {
+		return Errorf(op, dir, "the directory cannot be made: %v", err)
+	}
+	return nil
+}
+
+// MakeDir makes a directory and those above it, each with a durable name.
+func MakeDir(dir string) error {
+	var parents []string
+	for d := filepath.Clean(dir); ; d = filepath.Dir(d) {
+		if _, err := os.Stat(d); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		parents = append(parents, filepath.Dir(d))
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	for _, d := range parents {
+		if err := atomicfile.SyncDir(d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// WriteIdentity writes node.json last and durably: its presence says that all
+// the rest is there.
+func WriteIdentity(dir string, id Identity) error {
+	id.Format = identityFormat
+	b, err := json.MarshalIndent(id, "", "  ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(filepath.Join(dir, "node.json"), append(b, '\n'), 0o600)
+}
+
+// ReadIdentity reads a directory's node.json.
+func ReadIdentity(dir string) (Identity, error) {
+	const op = "open node"
+	path := filepath.Join(dir, "node.json")
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Identity{}, Errorf(op, dir, "no node lives here; make one with `tradepost init` (first master) or `tradepost join`; after a loss put back the saved identity first (docs/restore.md)")
+	}
+	if err != nil {
+		return Identity{}, Errorf(op, path, "%v", err)
+	}
+	var id Identity
+	err = json.Unmarshal(b, &id)
+	switch {
+	case err == nil && id.Format > identityFormat:
+		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: path, Message: fmt.Sprintf("format %d was written by a newer tradepost; upgrade this one", id.Format)}
+	case err == nil:
+		err = id.validate()
+	}
+	if err != nil {
+		return Identity{}, &crm.Error{Code: crm.CodeCorrupt, Op: op, Item: path, Message: fmt.Sprintf("the file is damaged (%v); put back the saved copy", err)}
+	}
+	return id, nil
+}
+
+func (id Identity) validate() error {
+	switch {
+	case id.Format != identityFormat:
+		return fmt.Errorf("format %d does not exist", id.Format)
+	case id.Role != auth.RoleMaster && id.Role != auth.RoleReplica:
+		return fmt.Errorf("role %q is neither master nor replica", id.Role)
+	case id.Cluster == "" || id.Site == "" || id.Node == 0:
+		return errors.New("cluster, site or node is missing")
+	}
+	return nil
+}
+
+// CheckCertificate says that a certificate is this node's.
+func (id Identity) CheckCertificate(cert auth.Identity) error {
+	want := auth.Identity{Cluster: id.Cluster, Role: id.Role, Site: id.Site, Node: uint32(id.Node)}
+	if cert == want {
+		return nil
+	}
+	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: fmt.Sprintf("the certificate is of %s, node.json of %s: files of two nodes lie in this directory; put back the saved identity of one", cert, want)}
+}
+
+// NewAdminToken makes the first bearer token of a node and leaves it in
+// admin.token for the CLI on this machine.
+func NewAdminToken(dir string, env config.Env) (string, error) {
+	token, err := auth.NewBearer(env.Rand)
+	if err != nil {
+		return "", err
+	}
+	tokens, err := auth.LoadTokens(dir)
+	if err != nil {
+		return "", err
+	}
+	if err := tokens.Add("admin", "admin", token, env.Now()); err != nil {
+		return "", err
+	}
+	return token, atomicfile.Write(filepath.Join(dir, "admin.token"), []byte(token+"\n"), 0o600)
+}
+
+// LoadCredentials returns the CA and the certificate of the master in s.Dir.
+func LoadCredentials(s config.Settings, id Identity, env config.Env) (*auth.CA, *auth.Node, error) {
+	ca, err := auth.LoadCA(s.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	cert, err := auth.LoadNode(s.Dir, ca.Cert, env.Now())
+	if err != nil {
+		return nil, nil, err
+	}
+	return ca, cert, id.CheckCertificate(cert.Identity)
+}
