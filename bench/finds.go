@@ -60,7 +60,7 @@ func (k *desk) overview(ctx context.Context) (err error) {
 	}
 	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
 		Authenticate: func(string) (string, error) { return "bench", nil },
-		Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
+		Status:       noStatus})
 	if err != nil {
 		return err
 	}

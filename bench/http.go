@@ -18,6 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
@@ -33,7 +34,7 @@ func (k *desk) pointOverHTTP(ctx context.Context) (err error) {
 	}
 	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
 		Authenticate: func(string) (string, error) { return "bench", nil },
-		Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
+		Status:       noStatus})
 	if err != nil {
 		return err
 	}
@@ -178,3 +179,6 @@ func (c *rawClient) header() (length int, err error) {
 func (k *desk) app(log *audit.Log) *app.App {
 	return app.New(app.Config{Node: k.branch, Audit: log, Validators: slices.Concat(records.Validators(), reports.Validators())})
 }
+
+// noStatus serves /api/v1/status, which no workload reads.
+func noStatus(context.Context) (api.Status, error) { return api.Status{}, nil }

@@ -56,7 +56,7 @@ func (k *desk) raceWitness(ctx context.Context, log *audit.Log) (err error) {
 	for i, witness := range []*audit.Log{log, nil} {
 		api, err := httpapi.New(httpapi.Config{App: k.app(witness), Registry: prometheus.NewRegistry(),
 			Authenticate: func(string) (string, error) { return "bench", nil },
-			Status:       func(context.Context) (any, error) { return k.branch.Status(), nil }})
+			Status:       noStatus})
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/store"
@@ -96,16 +97,8 @@ func (m *Master) Thaw(ctx context.Context, actor string, n crm.NodeID) error {
 	})
 }
 
-// A Frozen is a node whose edits are refused until it is thawed.
-type Frozen struct {
-	Node   crm.NodeID `json:"node"`
-	Site   string     `json:"site"`
-	Reason string     `json:"reason"`
-	Since  time.Time  `json:"since,omitzero"` // zero: unknown
-}
-
 // frozen returns the frozen nodes that are part of the cluster, by number.
-func (m *Master) frozen(tx *store.Tx) (out []Frozen, err error) {
+func (m *Master) frozen(tx *store.Tx) (out []api.Frozen, err error) {
 	ros, err := m.server.Rosters().At(tx)
 	if err != nil {
 		return nil, err
@@ -122,7 +115,7 @@ func (m *Master) frozen(tx *store.Tx) (out []Frozen, err error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, Frozen{st.Node, n.Site, st.Frozen, instant(since)})
+		out = append(out, api.Frozen{Node: st.Node, Site: n.Site, Reason: st.Frozen, Since: instant(since)})
 	}
 	return out, nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/syncproto"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -46,7 +47,7 @@ func TestThaw(t *testing.T) {
 		b.next, b.chain = 1, crm.ChainHash{}
 		b.push(1, b.mutation(createAccount(newID(), "another history", "north")))
 		want[*syncproto.Frozen](b)
-		var frozen []Frozen
+		var frozen []api.Frozen
 		r.waitFor("the freeze to be seen", func() bool { frozen = m.Status().Frozen; return len(frozen) > 0 })
 		if f := frozen[0]; f.Node != node || f.Site != "warsaw" || f.Reason == "" || f.Since.Before(began) || f.Since.After(time.Now()) {
 			t.Errorf("frozen: %+v", f)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
@@ -11,34 +12,25 @@ import (
 
 // A Status says how a master is. Zero values mean unknown or never.
 type Status struct {
-	Cluster  string      `json:"cluster"`
-	Site     string      `json:"site"`
-	City     string      `json:"city,omitempty"`
-	Node     crm.NodeID  `json:"node"`
-	Ready    bool        `json:"ready"`
-	Trouble  string      `json:"trouble,omitempty"` // why it is not ready
-	Leader   crm.NodeID  `json:"leader,omitempty"`
-	Leads    bool        `json:"leads"`
-	Level    uint16      `json:"level"` // the version of the protocol that the log has activated
-	Timeline uint64      `json:"timeline,omitempty"`
-	Head     crm.Rev     `json:"head"`   // committed here
-	Backup   crm.Rev     `json:"backup"` // what the last announced backup holds; 0: there is none
-	BackupAt time.Time   `json:"backup_at,omitzero"`
-	AsOf     time.Time   `json:"as_of,omitzero"` // everything decided by then is committed here
-	Seq      crm.Seq     `json:"seq"`            // of this master's newest decided edit
-	Sessions int         `json:"sessions"`       // replicas connected here
-	Frozen   []Frozen    `json:"frozen,omitempty"`
-	Store    store.Stats `json:"store"`
-	Raft     RaftStatus  `json:"raft"`
-}
-
-// A RaftStatus is a master's part in Raft.
-type RaftStatus struct {
-	State   string `json:"state"` // Leader, Follower, Candidate or Shutdown
-	Term    string `json:"term"`
-	Last    string `json:"last_log_index"`
-	Applied string `json:"applied_index"`
-	Contact string `json:"last_contact"` // since the leader was heard
+	Cluster  string         `json:"cluster"`
+	Site     string         `json:"site"`
+	City     string         `json:"city,omitempty"`
+	Node     crm.NodeID     `json:"node"`
+	Ready    bool           `json:"ready"`
+	Trouble  string         `json:"trouble,omitempty"` // why it is not ready
+	Leader   crm.NodeID     `json:"leader,omitempty"`
+	Leads    bool           `json:"leads"`
+	Level    uint16         `json:"level"` // the version of the protocol that the log has activated
+	Timeline uint64         `json:"timeline,omitempty"`
+	Head     crm.Rev        `json:"head"`   // committed here
+	Backup   crm.Rev        `json:"backup"` // what the last announced backup holds; 0: there is none
+	BackupAt time.Time      `json:"backup_at,omitzero"`
+	AsOf     time.Time      `json:"as_of,omitzero"` // everything decided by then is committed here
+	Seq      crm.Seq        `json:"seq"`            // of this master's newest decided edit
+	Sessions int            `json:"sessions"`       // replicas connected here
+	Frozen   []api.Frozen   `json:"frozen,omitempty"`
+	Store    store.Stats    `json:"store"`
+	Raft     api.RaftStatus `json:"raft"`
 }
 
 // Status returns how this master is now.
@@ -48,7 +40,7 @@ func (m *Master) Status() Status {
 	leader, _, self := m.ledger.leader()
 	s.Leader, s.Leads = nodeOf(leader), self
 	stats := m.ledger.stats()
-	s.Raft = RaftStatus{State: stats["state"], Term: stats["term"], Last: stats["last_log_index"], Applied: stats["applied_index"], Contact: stats["last_contact"]}
+	s.Raft = api.RaftStatus{State: stats["state"], Term: stats["term"], Last: stats["last_log_index"], Applied: stats["applied_index"], Contact: stats["last_contact"]}
 	if err := m.Ready(); err != nil {
 		s.Trouble = err.Error()
 	}

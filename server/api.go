@@ -38,7 +38,7 @@ func (n *Node) appConfig() app.Config {
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
 		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.hints},
-		Status: func(ctx context.Context) (any, error) { return n.Status(ctx) }, Authenticate: n.authenticate, Check: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, Wan: n.env.Wan, Prober: n.prober,
+		Status: n.Status, Authenticate: n.authenticate, Check: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, Wan: n.env.Wan, Prober: n.prober,
 		Web: web.Files(), Colour: n.set.Company.Colour, Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: config.Prefixes(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics,
 	}
 	if n.replica != nil {

@@ -146,7 +146,7 @@ func TestCanaries(t *testing.T) {
 	ask(200, "GET", "/api/v1/status", "", branch.api.Token)
 	must(t, os.WriteFile(filepath.Join(logs, "told"), told.Bytes(), 0o600))
 	eventually(t, func() error { // the masters have all of it
-		var s Status
+		var s api.Status
 		if err := branch.api.Status(ctx, &s); err != nil || s.Outbox.Entries > 0 {
 			return fmt.Errorf("%d edits wait, %v", s.Outbox.Entries, err)
 		}

@@ -55,7 +55,7 @@ func testPairDamage(t *testing.T) {
 		t.Fatal("the scrub found nothing")
 	}
 	eventually(t, func() error {
-		var s Status
+		var s api.Status
 		if err := replica.api.Status(t.Context(), &s); err != nil || s.Repaired == 0 || s.RepairedRecords != 1 || len(s.Suspect) > 0 {
 			return errors.Join(err, fmt.Errorf("it is not repaired: %d repairs of %d records, suspect %v", s.Repaired, s.RepairedRecords, s.Suspect))
 		}

@@ -152,7 +152,7 @@ func testLeaseOver(t *testing.T) {
 	age(24 * time.Hour)
 	ask(ana, "GET", account, "", 503, "lease_locked")
 	ask(ana, "DELETE", "/api/v1/session", "", 204, "")
-	var status Status
+	var status api.Status
 	must(t, lisbon.api.Status(ctx, &status))
 	if status.Outbox.Entries < 2 {
 		t.Errorf("%d edits wait for the line, want the account and the alert", status.Outbox.Entries)

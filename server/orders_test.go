@@ -241,7 +241,7 @@ func (p *servingPair) homeIsDown(t *testing.T) {
 	if must(t, err); made.Node != p.master.id.Node || made.Item.Text("territory") != "iberia" {
 		t.Errorf("node %d made %s", made.Node, made.Record)
 	}
-	endsWith(t, c.Status(t.Context(), new(Status)), crm.CodeUnavailable)
+	endsWith(t, c.Status(t.Context(), new(api.Status)), crm.CodeUnavailable)
 }
 
 func (p *servingPair) restartRefused(t *testing.T) {

@@ -119,7 +119,7 @@ func newPair(t *testing.T) (master, replica *running) {
 		return err
 	})
 	eventually(t, func() error {
-		var s Status
+		var s api.Status
 		if err := replica.api.Status(ctx, &s); err != nil || !s.Connected || s.Outbox.Entries > 0 || s.Verified == 0 {
 			return errors.Join(err, errors.New("the replica's edit is not decided and verified"))
 		}
@@ -227,7 +227,7 @@ func lintMetrics(t *testing.T, n *running, names ...string) {
 }
 
 func testStatus(t *testing.T, master, replica *running) {
-	var m, r Status
+	var m, r api.Status
 	must(t, master.api.Status(t.Context(), &m))
 	must(t, replica.api.Status(t.Context(), &r))
 	if m.Role != "master" || m.ReplicaStatus != nil || !m.Ready || !m.Leads || m.Store.Bytes == 0 || m.Version != "v1-test" {

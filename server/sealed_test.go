@@ -43,7 +43,7 @@ func testSealed(t *testing.T) {
 	master, branch := newPair(t)
 	ctx := t.Context()
 	eventually(t, func() error {
-		var s Status
+		var s api.Status
 		if err := branch.api.Status(ctx, &s); err != nil || !s.Sealing {
 			return errors.Join(err, errors.New("the branch has no keys"))
 		}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 	"github.com/tradepost-crm/tradepost/master"
@@ -21,12 +21,8 @@ func (n *Node) writeBackup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-func (n *Node) announceBackup(ctx context.Context, trailer json.RawMessage) error {
-	var b master.BackupInfo
-	if err := json.Unmarshal(trailer, &b); err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: "this does not describe a backup: " + err.Error()}
-	}
-	return n.master.Announce(ctx, b)
+func (n *Node) announceBackup(ctx context.Context, trailer api.BackupInfo) error {
+	return n.master.Announce(ctx, master.BackupInfo(trailer))
 }
 
 // SaveBackup makes a backup file at path of what write writes: under another name

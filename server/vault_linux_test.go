@@ -171,7 +171,7 @@ func TestVault(t *testing.T) {
 		})
 	}
 	changes(shown)
-	var status Status
+	var status api.Status
 	if err := branch.api.Status(ctx, &status); err != nil || status.Vault == "" {
 		t.Errorf("the status tells of no vault, %v", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
@@ -48,16 +49,16 @@ func TestWeb(t *testing.T) {
 	must(t, err)
 	n := run(t, s)
 	status := func(roots *x509.CertPool, highest uint16) error {
-		api := &client.Client{BaseURL: "https://" + n.HTTPAddr(), Token: n.api.Token, HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
+		cl := &client.Client{BaseURL: "https://" + n.HTTPAddr(), Token: n.api.Token, HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "crm.example", MaxVersion: highest}}}}
-		var out Status
-		return api.Status(t.Context(), &out)
+		var out api.Status
+		return cl.Status(t.Context(), &out)
 	}
 	must(t, status(roots, 0))
 	if err := status(roots, tls.VersionTLS12); err == nil || !strings.Contains(err.Error(), "version") {
 		t.Errorf("with TLS 1.2: %v", err)
 	}
-	if err := n.api.Status(t.Context(), new(Status)); err == nil {
+	if err := n.api.Status(t.Context(), new(api.Status)); err == nil {
 		t.Error("it is served without TLS")
 	}
 }

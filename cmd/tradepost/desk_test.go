@@ -29,7 +29,6 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -124,8 +123,8 @@ func (d *desk) serve() {
 	s, err := httpapi.New(httpapi.Config{
 		App: core, Jobs: work, Accounts: accounts.New(accounts.Service{App: core, Tokens: tokens, Gate: gate}), Sign: d.sign, Registry: prometheus.NewRegistry(),
 		Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
-		Status: func(context.Context) (any, error) {
-			s := server.Status{Role: "replica", Site: d.site, Node: deskNode, Ready: true, Head: 12, ReplicaStatus: &server.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
+		Status: func(context.Context) (api.Status, error) {
+			s := api.Status{Role: "replica", Site: d.site, Node: deskNode, Ready: true, Head: 12, ReplicaStatus: &api.ReplicaStatus{Connected: true, Master: "hq:7400", RTTMillis: 80, Cursor: 12, Verified: 12}}
 			if err := d.Ready(); err != nil {
 				s.Ready, s.NotReady = false, err.Error()
 			}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"cmp"
 	"encoding"
 	"encoding/json"
@@ -233,6 +234,9 @@ func decodeObject(members []member, into reflect.Value) error {
 		f, ok := fields[m.name]
 		if !ok {
 			return &crm.Error{Code: crm.CodeUnknownField, Item: app.Truncate(m.name), Message: "no such member" + query.Suggest(m.name, slices.Sorted(maps.Keys(fields)))}
+		}
+		if digits := bytes.Trim(m.raw, `"`); strings.HasSuffix(f.Tag.Get("json"), ",string") && len(digits) > 0 {
+			m.raw = digits
 		}
 		if err := decode(m.name, m.raw, into.FieldByIndex(f.Index)); err != nil {
 			return err

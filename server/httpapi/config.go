@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -41,7 +40,7 @@ type Config struct {
 	Locked func() error
 
 	// Operations on the node and its cluster.
-	Status      func(ctx context.Context) (any, error)
+	Status      func(ctx context.Context) (api.Status, error)
 	Outbox      func(ctx context.Context) ([]api.OutboxEntry, error)
 	Check       func(ctx context.Context) ([]api.Finding, error)
 	CreateToken func(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error)
@@ -73,7 +72,7 @@ type Backups struct {
 	// Write writes a backup file: a database, and a trailer that describes it.
 	Write func(ctx context.Context, w io.Writer) error
 	// Announce tells the cluster that the file which the trailer describes is safe.
-	Announce func(ctx context.Context, trailer json.RawMessage) error
+	Announce func(ctx context.Context, trailer api.BackupInfo) error
 	// Scheduler is nil where the settings name no target.
 	Scheduler *backup.Scheduler
 }

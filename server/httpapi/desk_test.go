@@ -379,7 +379,7 @@ func newSite(tb testing.TB, edit func(*setup)) *site {
 		Core: app.Config{Node: d, Now: d.clock, Logger: slog.New(slog.DiscardHandler), Validators: slices.Concat(records.Validators(), reports.Validators())},
 		Config: Config{
 			Authenticate: func(h string) (string, error) { _, actor, err := tokens.Check(h); return actor, err },
-			Status:       func(context.Context) (any, error) { return map[string]string{"site": "Lisbon"}, nil }}}}
+			Status:       func(context.Context) (api.Status, error) { return api.Status{Role: "replica", Site: "Lisbon"}, nil }}}}
 	s.restart(edit)
 	ts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.server.ServeHTTP(w, r) }))
 	tb.Cleanup(func() { s.server.stop(); ts.Close() })

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"io"
 	"time"
 
@@ -125,7 +124,7 @@ func (s *Server) masterRoutes() []route {
 		op("POST /api/v1/raft/upgrade/finalize", "finalize_upgrade", admins, app.AuditAction, order(func(ctx context.Context) error { return m.Finalize(ctx) }), "Activate the version that all masters support"),
 		op("POST /api/v1/status/gossip/rotate", "rotate_gossip_key", admins, app.AuditAction, order(func(context.Context) error { return m.RotateGossipKey() }), "Rotate the gossip key"),
 		op("GET /api/v1/backup", "download_backup", admins, app.AuditExport, backs(stream(b.download, mediaBytes)), "Download a snapshot of the masters' data", whileLocked),
-		op("POST /api/v1/backup", "announce_backup", admins, app.AuditAction, backs(do(b.announce)), "Tell the cluster that a backup is stored safely", whileLocked),
+		op("POST /api/v1/backup", "announce_backup", admins, app.AuditAction, backs(do(func(x *exchange, in api.BackupInfo) error { return b.Announce(x.ctx(), in) })), "Tell the cluster that a backup is stored safely", whileLocked),
 		op("GET /api/v1/backup/schedule", "get_backup_schedule", admins, app.AuditRead, backs(get(scheduled(b, (*backup.Scheduler).Schedule))), "Get this master's backup schedule and its results"),
 		op("POST /api/v1/backup/run", "run_backup", admins, app.AuditAction, backs(get(scheduled(b, (*backup.Scheduler).Backup))), "Back up to the configured target now", created, slow),
 	)
@@ -143,14 +142,6 @@ func (s *Server) changePolicy(ctx context.Context, _ *app.Call, in api.Autopilot
 
 func (b *Backups) download(x *exchange, _ app.None) error {
 	return x.download(mediaBytes, func(w io.Writer) error { return b.Write(x.ctx(), w) })
-}
-
-func (b *Backups) announce(x *exchange, in struct{ Body api.Fields }) error {
-	text, err := json.Marshal(in.Body)
-	if err != nil {
-		return err
-	}
-	return b.Announce(x.ctx(), text)
 }
 
 // scheduled adapts a method of the backup scheduler, which a master may lack.

@@ -22,7 +22,7 @@ func TestOperate_Elsewhere(t *testing.T) {
 		method, path, _ := strings.Cut(line, " ")
 		s.run(t, scenario{name: line, method: method, path: "/api/v1/" + path, status: 404, code: "not_found", want: []string{"ask "}})
 	}
-	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`{"site":"Lisbon"}`}})
+	s.run(t, scenario{name: "status", method: "GET", path: "/api/v1/status", status: 200, want: []string{`"site":"Lisbon"`}})
 	s.run(t, scenario{name: "nodes", method: "GET", path: "/api/v1/nodes", status: 200, want: []string{`"node":1`, `"site":"Lisbon"`}})
 	if nodes, err := s.client.Nodes(t.Context()); err != nil || nodes[0].State != "" {
 		t.Errorf("without gossip: %+v, %v", nodes, err)
@@ -120,7 +120,7 @@ func TestOperate_ErrorsOfPowers(t *testing.T) {
 			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no master leads now"}
 		}
 		c.Check = func(context.Context) ([]api.Finding, error) { return nil, errPlain }
-		c.Status = func(context.Context) (any, error) { return nil, context.DeadlineExceeded }
+		c.Status = func(context.Context) (api.Status, error) { return api.Status{}, context.DeadlineExceeded }
 	})
 	_, err := s.client.CreateToken(t.Context(), "Porto", "replica", 0)
 	if crm.CodeOf(err) != crm.CodeNoLeader {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/demo"
 	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
@@ -158,7 +158,7 @@ func (u *upgrade) levels(ctx context.Context) (masters, branches []uint16) {
 	for _, m := range u.w.c.Members() {
 		n, err := m.Node()
 		u.must(err)
-		var s server.Status
+		var s api.Status
 		s, err = n.Status(ctx)
 		u.must(err)
 		if s.MasterStatus != nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/replica"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/test/faultnet"
 )
 
@@ -154,7 +153,7 @@ func TestRelay_OfABranch(t *testing.T) {
 // shows wants the branch's status to say who is in use and how near each is.
 func (b *branch) shows(ctx context.Context, t *testing.T, near, far string) {
 	t.Helper()
-	var s server.Status
+	var s api.Status
 	must(t, b.client.Status(ctx, &s))
 	rtt := map[string]float64{}
 	for _, c := range s.Candidates {
@@ -188,7 +187,7 @@ func nodeNumber(ctx context.Context, t *testing.T, p *Process) string {
 	t.Helper()
 	client, err := p.Client()
 	must(t, err)
-	var s server.Status
+	var s api.Status
 	must(t, client.Status(ctx, &s))
 	return strconv.Itoa(int(s.Node))
 }

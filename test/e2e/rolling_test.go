@@ -15,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/server"
 )
 
 // A roamer is a program that enters an account and then changes it, again and again, at whichever
@@ -137,7 +136,7 @@ func (r *rollingRig) level(ctx context.Context, t *testing.T) (clients []*client
 		must(t, err)
 		clients = append(clients, conn)
 		must(t, Await(ctx, "an empty outbox at "+p.Name, func() (bool, error) {
-			var s server.Status
+			var s api.Status
 			err := conn.Status(ctx, &s)
 			return err == nil && (s.ReplicaStatus == nil || s.Outbox.Entries == 0), err
 		}))
@@ -208,7 +207,7 @@ func TestRollingUpgrade_UnderLoad(t *testing.T) {
 	stop()
 
 	for i, client := range r.level(ctx, t) {
-		var s server.Status
+		var s api.Status
 		must(t, client.Status(ctx, &s))
 		m := roamers[i]
 		lost, doubled := m.audit(ctx, t, client)

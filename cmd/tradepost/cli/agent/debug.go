@@ -13,7 +13,6 @@ import (
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/debugbundle"
 	"github.com/tradepost-crm/tradepost/server/preflight"
@@ -106,23 +105,23 @@ func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {
 	}
 }
 
-func nodeSources(api *client.Client, duration time.Duration) []debugbundle.Source {
+func nodeSources(cl *client.Client, duration time.Duration) []debugbundle.Source {
 	profile := func(kind string) debugbundle.Source {
-		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return api.Profile(ctx, kind, duration) })
+		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return cl.Profile(ctx, kind, duration) })
 	}
 	return []debugbundle.Source{
 		debugbundle.Document("node/status.json", "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address relay.address code lease.state outbox.oldest suspect_since",
-			func(ctx context.Context) (s server.Status, err error) {
-				err = api.Status(ctx, &s)
+			func(ctx context.Context) (s api.Status, err error) {
+				err = cl.Status(ctx, &s)
 				return s, err
 			}),
-		debugbundle.Document("node/nodes.json", "id site role status city *_address state since frozen_since thawed program services.* vitals.version vitals.above vitals.trouble vitals.oldest_unsent vitals.lease vitals.certificate_ends", api.Nodes),
-		debugbundle.Document("node/raft.json", "id address suffrage", api.Peers),
-		debugbundle.Document("node/autopilot.json", "contact_limit policy.* servers.*", api.Autopilot),
-		debugbundle.Document("node/upgrade.json", "nodes.site nodes.program", api.Upgrade),
-		debugbundle.Document("node/gossip.json", "members.* keys.id keys.state keys.from", api.Gossip),
-		debugbundle.Document("node/certificates.json", "kind site serial ends", api.Certificates),
+		debugbundle.Document("node/nodes.json", "id site role status city *_address state since frozen_since thawed program services.* vitals.version vitals.above vitals.trouble vitals.oldest_unsent vitals.lease vitals.certificate_ends", cl.Nodes),
+		debugbundle.Document("node/raft.json", "id address suffrage", cl.Peers),
+		debugbundle.Document("node/autopilot.json", "contact_limit policy.* servers.*", cl.Autopilot),
+		debugbundle.Document("node/upgrade.json", "nodes.site nodes.program", cl.Upgrade),
+		debugbundle.Document("node/gossip.json", "members.* keys.id keys.state keys.from", cl.Gossip),
+		debugbundle.Document("node/certificates.json", "kind site serial ends", cl.Certificates),
 		profile("goroutine"), profile("heap"),
-		debugbundle.Verbatim("node/metrics-before.txt", api.Scrape), profile("cpu"), debugbundle.Verbatim("node/metrics-after.txt", api.Scrape),
+		debugbundle.Verbatim("node/metrics-before.txt", cl.Scrape), profile("cpu"), debugbundle.Verbatim("node/metrics-after.txt", cl.Scrape),
 	}
 }

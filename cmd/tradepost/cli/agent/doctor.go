@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -163,15 +164,15 @@ or soon will not.`,
 	return cmd
 }
 
-func examineNode(ctx context.Context, c *cli.Env, api *client.Client) []preflight.Finding {
-	var status server.Status
-	if err := api.Status(ctx, &status); err != nil {
+func examineNode(ctx context.Context, c *cli.Env, cl *client.Client) []preflight.Finding {
+	var status api.Status
+	if err := cl.Status(ctx, &status); err != nil {
 		remedy := cmp.Or(cli.Remedies[crm.CodeOf(err)], "Start it, or name its address with --addr; its log says why it stopped.")
 		return []preflight.Finding{{Check: "node at " + c.Asked, Grade: preflight.Failure, Found: cli.Reason(err), Remedy: remedy}}
 	}
 	found := cluster.Symptoms(status, c.Now())
 	if status.MasterStatus != nil && status.Leader != 0 {
-		found = append(found, cluster.QuorumFinding(ctx, api, preflight.Warning))
+		found = append(found, cluster.QuorumFinding(ctx, cl, preflight.Warning))
 	}
 	return found
 }

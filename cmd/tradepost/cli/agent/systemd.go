@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
 )
@@ -48,7 +49,7 @@ func supervised(ctx context.Context, c *cli.Env, n *server.Node) error {
 
 // keepNotifying feeds the watchdog only after the node has told its status, which takes its locks: a
 // node that hangs is restarted, and one that is merely cut off is not.
-func keepNotifying(ctx context.Context, every time.Duration, status func(context.Context) (server.Status, error), notify func(string)) {
+func keepNotifying(ctx context.Context, every time.Duration, status func(context.Context) (api.Status, error), notify func(string)) {
 	for began, started := time.Now(), false; ; {
 		s, err := status(ctx)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
 // The node has no leader for 20 s, then serves, and hangs from 30 s to 100 s.
@@ -18,14 +18,14 @@ func TestKeepNotifying(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		var got []string
-		keepNotifying(ctx, 10*time.Second, func(ctx context.Context) (server.Status, error) {
+		keepNotifying(ctx, 10*time.Second, func(ctx context.Context) (api.Status, error) {
 			if time.Since(began) < 20*time.Second {
-				return server.Status{Role: "master", Site: "hq", NotReady: "no\nleader"}, nil
+				return api.Status{Role: "master", Site: "hq", NotReady: "no\nleader"}, nil
 			}
 			if time.Since(began) > 30*time.Second {
 				<-ctx.Done()
 			}
-			return server.Status{Role: "master", Site: "hq", Ready: true}, nil
+			return api.Status{Role: "master", Site: "hq", Ready: true}, nil
 		}, func(message string) { got = append(got, fmt.Sprint(time.Since(began), " ", message)) })
 		const alive = " READY=1\nWATCHDOG=1\nSTATUS=master at hq: "
 		if want := []string{"15s" + alive + "no leader", "25s" + alive + "serving", "1m40s" + alive + "serving"}; !slices.Equal(got, want) {

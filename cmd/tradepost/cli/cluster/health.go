@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
@@ -61,7 +61,7 @@ const (
 )
 
 // Symptoms are what a node's state says of its health.
-func Symptoms(s server.Status, now time.Time) []preflight.Finding {
+func Symptoms(s api.Status, now time.Time) []preflight.Finding {
 	var out []preflight.Finding
 	add := func(grade preflight.Grade, check, remedy, format string, args ...any) {
 		out = append(out, preflight.Finding{Check: check, Grade: grade, Found: fmt.Sprintf(format, args...), Remedy: remedy})

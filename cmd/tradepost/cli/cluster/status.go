@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/server"
 )
 
 func statusCommand(c *cli.Env) *cobra.Command {
@@ -20,12 +20,12 @@ func statusCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Show the state of the node on one page", Args: cli.Want()}
 	cli.DetailedFlag(cmd, &detailed, "the node is not ready")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
+		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		var s server.Status
-		if err := api.Status(cmd.Context(), &s); err != nil {
+		var s api.Status
+		if err := cl.Status(cmd.Context(), &s); err != nil {
 			return err
 		}
 		if err := c.Print(cli.One(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
@@ -37,7 +37,7 @@ func statusCommand(c *cli.Env) *cobra.Command {
 }
 
 // statusGrid is the page of one node: what a person asks first comes first.
-func statusGrid(s server.Status, now time.Time) *cli.Grid {
+func statusGrid(s api.Status, now time.Time) *cli.Grid {
 	g := cli.Columns("what", "state")
 	g.Whole = true
 	place := s.Site
@@ -73,7 +73,7 @@ func statusGrid(s server.Status, now time.Time) *cli.Grid {
 // oldBackup is the age at which the last backup is called old.
 const oldBackup = 36 * time.Hour
 
-func backupState(s *server.MasterStatus, now time.Time) string {
+func backupState(s *api.MasterStatus, now time.Time) string {
 	if s.BackupAt.IsZero() {
 		return "none: make one with tradepost backup run"
 	}
@@ -85,7 +85,7 @@ func backupState(s *server.MasterStatus, now time.Time) string {
 	return text
 }
 
-func masterRows(g *cli.Grid, s server.Status, now time.Time) {
+func masterRows(g *cli.Grid, s api.Status, now time.Time) {
 	leader := "none is known"
 	switch {
 	case s.Leads:
@@ -122,7 +122,7 @@ func contact(raft string) string {
 	return d.Round(time.Millisecond).String() + " ago"
 }
 
-func replicaRows(g *cli.Grid, s server.Status, now time.Time) {
+func replicaRows(g *cli.Grid, s api.Status, now time.Time) {
 	g.Add("masters", lineState(s.ReplicaStatus))
 	if len(s.Candidates) > 1 {
 		g.Add("nearest", candidatesText(s.Candidates))
@@ -158,7 +158,7 @@ func replicaRows(g *cli.Grid, s server.Status, now time.Time) {
 }
 
 // leaseText says what people may do at a branch by its lease.
-func leaseText(l *server.LeaseStatus) string {
+func leaseText(l *api.LeaseStatus) string {
 	switch l.State {
 	case auth.ReadOnly.String():
 		return "over for " + ago(-l.LeftSeconds) + ": people can read, and not edit, until the line is back"
@@ -169,7 +169,7 @@ func leaseText(l *server.LeaseStatus) string {
 }
 
 // digestText says whether the node holds what the masters do.
-func digestText(r *server.ReplicaStatus, now time.Time) string {
+func digestText(r *api.ReplicaStatus, now time.Time) string {
 	out := fmt.Sprintf("equal to the masters' at rev %d", r.Verified)
 	switch {
 	case len(r.Suspect) > 0:
@@ -193,10 +193,10 @@ func digestText(r *server.ReplicaStatus, now time.Time) string {
 }
 
 // candidatesText lists who may serve the node, the nearest first.
-func candidatesText(list []server.CandidateStatus) string {
+func candidatesText(list []api.CandidateStatus) string {
 	list = slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b server.CandidateStatus) int {
-		unknown := func(c server.CandidateStatus) bool { return c.Down || c.RTTMillis == 0 }
+	slices.SortStableFunc(list, func(a, b api.CandidateStatus) int {
+		unknown := func(c api.CandidateStatus) bool { return c.Down || c.RTTMillis == 0 }
 		if unknown(a) != unknown(b) {
 			return map[bool]int{false: -1, true: 1}[unknown(a)]
 		}
@@ -219,7 +219,7 @@ func candidatesText(list []server.CandidateStatus) string {
 	return strings.Join(out, ", ")
 }
 
-func relayText(r *server.RelayStatus) string {
+func relayText(r *api.RelayStatus) string {
 	text := fmt.Sprintf("serves %s at %s", cli.Count(r.Nodes, "node"), r.Address)
 	if r.Trouble != "" {
 		text = fmt.Sprintf("serves nobody at %s: %s", r.Address, r.Trouble)
@@ -227,7 +227,7 @@ func relayText(r *server.RelayStatus) string {
 	return text
 }
 
-func lineState(r *server.ReplicaStatus) string {
+func lineState(r *api.ReplicaStatus) string {
 	if !r.Connected {
 		if r.Master == "" {
 			return "not connected"
@@ -244,7 +244,7 @@ func lineState(r *server.ReplicaStatus) string {
 	return out
 }
 
-func positionText(s server.Status) string {
+func positionText(s api.Status) string {
 	switch {
 	case s.Moving:
 		return fmt.Sprintf("moves to timeline %d of restored masters, the one before is shown; they have rev %d", s.Timeline, s.Head)

@@ -11,8 +11,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/master"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
@@ -43,19 +41,19 @@ func TestNodeList(t *testing.T) {
 
 // TestStatusPage holds what a page of either role looks like.
 func TestStatusPage(t *testing.T) {
-	common := server.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
+	common := api.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
 	m, r := common, common
 	m.Role, r.Role = "master", "replica"
-	m.MasterStatus = &server.MasterStatus{Leader: 1, Sessions: 3, Frozen: []master.Frozen{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
-		Raft:  master.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", Contact: "19ms"},
-		Store: server.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
+	m.MasterStatus = &api.MasterStatus{Leader: 1, Sessions: 3, Frozen: []api.Frozen{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
+		Raft:  api.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", Contact: "19ms"},
+		Store: api.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
 	r.Ready, r.Sealing, r.NotReady = false, false, "the base is empty"
-	r.ReplicaStatus = &server.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
-		Cursor: 500, Verified: 480, Outbox: server.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
+	r.ReplicaStatus = &api.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
+		Cursor: 500, Verified: 480, Outbox: api.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
 	bad := r
-	bad.ReplicaStatus = &server.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
+	bad.ReplicaStatus = &api.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
 		Repaired: 2, RepairedRecords: 5, Overwritten: 3, GivenUp: 2, Damage: "scrub: outbox: 0000000000000007: checksum does not match"}
-	for name, s := range map[string]server.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
+	for name, s := range map[string]api.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
 		var got bytes.Buffer
 		statusGrid(s, noon).Render(&got)
 		golden(t, name, got.String())

@@ -13,7 +13,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
 )
 
 func topCommand(c *cli.Env) *cobra.Command {
@@ -57,7 +56,7 @@ Keys: ` + liveKeys,
 // A fleetFrame is the fleet at one moment.
 type fleetFrame struct {
 	At        time.Time      `json:"at"`
-	Status    server.Status  `json:"status"`               // of the node that was asked
+	Status    api.Status     `json:"status"`               // of the node that was asked
 	Decisions *float64       `json:"decisions_per_second"` // since the frame before; null: not known
 	Nodes     []api.NodeText `json:"nodes"`
 }

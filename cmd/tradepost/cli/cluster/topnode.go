@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
-	"github.com/tradepost-crm/tradepost/server"
 )
 
 func nodeTop(c *cli.Env) *cobra.Command {
@@ -100,13 +100,13 @@ func readCounters(text []byte, at time.Time) (*nodeCounters, error) {
 
 // A nodeFrame is what a node has done between two looks.
 type nodeFrame struct {
-	At         time.Time     `json:"at"`
-	Status     server.Status `json:"status"`
-	Cores      float64       `json:"cores"` // of processor time a second
-	Memory     int64         `json:"memory_bytes"`
-	Goroutines int           `json:"goroutines"`
-	InFlight   int           `json:"in_flight"`
-	Routes     []routeLoad   `json:"routes"` // that were ever asked for
+	At         time.Time   `json:"at"`
+	Status     api.Status  `json:"status"`
+	Cores      float64     `json:"cores"` // of processor time a second
+	Memory     int64       `json:"memory_bytes"`
+	Goroutines int         `json:"goroutines"`
+	InFlight   int         `json:"in_flight"`
+	Routes     []routeLoad `json:"routes"` // that were ever asked for
 }
 
 // A routeLoad is the requests to a route; rates are a second.

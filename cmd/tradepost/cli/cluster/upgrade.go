@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/upgrade"
@@ -94,17 +95,17 @@ The exit code is 1 if the upgrade should not begin.`,
 		Args: cli.Want(),
 	}
 	cli.DetailedFlag(cmd, &detailed, "there is a warning")
-	cmd.RunE = cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
-		var s server.Status
-		if err := api.Status(ctx, &s); err != nil {
+	cmd.RunE = cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+		var s api.Status
+		if err := cl.Status(ctx, &s); err != nil {
 			return err
 		}
 		if s.MasterStatus == nil {
 			return cli.Usage("--addr", "node %d is a replica; ask a master", s.Node)
 		}
 		active := s.Level
-		found := append([]preflight.Finding{versionFinding(active), QuorumFinding(ctx, api, preflight.Failure)}, Symptoms(s, c.Now())...)
-		if versions, err := api.Upgrade(ctx); active < syncproto.MaxVersion && (err != nil || !versions.Held()) {
+		found := append([]preflight.Finding{versionFinding(active), QuorumFinding(ctx, cl, preflight.Failure)}, Symptoms(s, c.Now())...)
+		if versions, err := cl.Upgrade(ctx); active < syncproto.MaxVersion && (err != nil || !versions.Held()) {
 			found = append(found, preflight.Finding{Check: "way back", Grade: preflight.Warning, Found: "no master is known to hold the upgrade: it is final once the last one has this program",
 				Remedy: "tradepost upgrade hold --dir DIR, on the machine of a master."})
 		}
