@@ -283,6 +283,10 @@ func keyJobs(t *testing.T, n *running) {
 	if list := n.jobs.List(); len(list) != 1 || list[0].State != api.JobUndone {
 		t.Errorf("jobs: %+v", list)
 	}
+	twice(t, n, "mass", func(c *client.Client) (any, error) {
+		job, err := c.StartMassUpdate(ctx, api.MassUpdate{Verb: "delete", Entity: "account", Filter: `name == "Acme"`})
+		return job.ID, err
+	})
 }
 
 // retriedWrite loses the response to the first attempt of a write, on a connection that was used before.
