@@ -36,7 +36,8 @@ import (
 
 // TestBadInput generates bad values from the schema, for every field of every entity, and sends each
 // by every channel that can write the field. All must return the same code and store nothing.
-// With -short it takes the first value of each kind of fault, and two fields that the portal can write.
+// With -short it takes the first value of each kind of fault, as a creation or an update in turn, and
+// two fields that the portal can write.
 func TestBadInput(t *testing.T) { synctest.Test(t, testBadInput) }
 
 func testBadInput(t *testing.T) {
@@ -53,6 +54,9 @@ func testBadInput(t *testing.T) {
 				continue
 			}
 			sampled[kind] = true
+			if testing.Short() && kind == bad.fault {
+				bad.only = cmp.Or(bad.only, []string{"create", "update"}[len(sampled)%2])
+			}
 			for _, ch := range b.channels() {
 				if b.check(ch, e, bad) {
 					sent[ch.name]++
@@ -127,9 +131,14 @@ func newInputRig(t *testing.T) *inputRig {
 	d := &desk{url: "http://" + node.HTTPAddr(), token: filepath.Join(t.TempDir(), "token")}
 	must(t, os.WriteFile(d.token, []byte(token), 0o600))
 	b := &inputRig{t: t, node: node, d: d, ids: map[string]string{}, checked: map[string]bool{}, staff: &client.Client{BaseURL: d.url, Token: token}}
-	for start := time.Now(); node.Master().Ready() != nil; <-time.After(10 * time.Millisecond) { // in virtual time
+	// A new master creates its first encryption keys up to a second after it is ready.
+	for start := time.Now(); ; <-time.After(100 * time.Millisecond) { // in virtual time
+		keys, err := b.staff.Keys(t.Context())
+		if err == nil && keys.Ready {
+			break
+		}
 		if time.Since(start) > time.Minute {
-			t.Fatal(node.Master().Ready())
+			t.Fatalf("the master has no keys: %v", err)
 		}
 	}
 	b.schema, err = b.staff.Schema(t.Context())
