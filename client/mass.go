@@ -8,7 +8,7 @@ import (
 
 // StartMassUpdate starts the job of a mass update, or of its undo. [Client.Job] waits for the result.
 func (c *Client) StartMassUpdate(ctx context.Context, m api.MassUpdate) (api.Job, error) {
-	return c.job(ctx, request{method: "POST", path: path("mass-updates"), body: m})
+	return c.job(ctx, request{method: "POST", path: path("mass-updates"), idempotent: true, body: m})
 }
 
 // PreviewMassUpdate says which records a mass update would change, and changes nothing.

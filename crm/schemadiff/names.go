@@ -7,7 +7,7 @@ import "slices"
 var taken = []string{
 	"admin", "agenda", "app", "attention", "audit", "backup", "bin", "call", "changes", "check", "credentials", "dashboards", "desk", "discovery", "duplicates", "emergencies",
 	"export", "favourites", "fleet", "help", "home", "import", "insider", "jobs", "keys", "mutations", "new", "nodes", "outbox", "person", "placement", "portal",
-	"raft", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "status", "tags", "tokens", "undo", "views", "wan",
+	"mass-updates", "raft", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "status", "tags", "tokens", "undo", "views", "wan",
 }
 
 // Taken reports whether the API or the app has a path that begins with the word, so that no new
