@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,6 +16,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/server"
+	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
 // A Process is one tradepost node with a directory of its own. Its ports stay
@@ -40,23 +39,16 @@ type Process struct {
 	client *http.Client
 }
 
-// freePorts returns n loopback addresses that nobody listens on now. They are
-// below the ports that systems give to outgoing connections: one of those could
-// take the port of a node while the node is down.
-func freePorts(n int) ([]string, error) {
-	const first, last, tries = 10_000, 32_000, 1000
-	var out []string
-	for range tries {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+rand.IntN(last-first)))
-		if err != nil {
-			continue
-		}
-		defer l.Close()
-		if out = append(out, l.Addr().String()); len(out) == n {
-			return out, nil
+// freePorts returns n loopback addresses. They stay reserved until the test process exits, so that
+// nothing takes the port of a node while the node is down.
+func freePorts(n int) (out []string, err error) {
+	out = make([]string, n)
+	for i := range out {
+		if out[i], _, err = testport.Hold(); err != nil {
+			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("no %d free ports between %d and %d", n, first, last)
+	return out, nil
 }
 
 // newProcess gives a node a directory below base and ports, at a place.

@@ -8,32 +8,45 @@ import (
 	"testing"
 )
 
-// Reserve returns a loopback address, "127.0.0.1:PORT", whose TCP port the kernel assigns
-// to no other socket until the test ends. Any number of servers may listen on it, one after
-// another. It fails the test if no port is free.
-//
-// Listening on port 0 and closing the listener is not enough: any process may be assigned
-// that port next. So Reserve keeps a socket bound to it that never listens. SO_REUSEADDR,
-// which package net also sets, lets a listener bind beside it.
+// Reserve is [Hold] until the test ends. It fails the test if no port is free.
 func Reserve(tb testing.TB) string {
 	tb.Helper()
-	check := func(err error) {
-		tb.Helper()
-		if err != nil {
-			tb.Fatalf("reserve a port: %v", err)
-		}
+	addr, release, err := Hold()
+	if err != nil {
+		tb.Fatal(err)
 	}
+	tb.Cleanup(release)
+	return addr
+}
+
+// Hold returns a loopback address, "127.0.0.1:PORT", whose TCP port the kernel assigns to no other
+// socket until release is called. Any number of servers may listen on it, one after another.
+//
+// Listening on port 0 and closing the listener is not enough: any process may be assigned that port
+// next. So Hold keeps a socket bound to it that never listens. SO_REUSEADDR, which package net also
+// sets, lets a listener bind beside it.
+func Hold() (addr string, release func(), err error) {
 	syscall.ForkLock.RLock() // a child process must not inherit the socket
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err == nil {
 		syscall.CloseOnExec(fd)
 	}
 	syscall.ForkLock.RUnlock()
-	check(err)
-	tb.Cleanup(func() { check(syscall.Close(fd)) })
-	check(syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1))
-	check(syscall.Bind(fd, &syscall.SockaddrInet4{})) // the wildcard address: BSD lets only different addresses share a port
-	bound, err := syscall.Getsockname(fd)
-	check(err)
-	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port)
+	if err != nil {
+		return "", nil, fmt.Errorf("reserve a port: %w", err)
+	}
+	release = func() { syscall.Close(fd) }
+	err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+	if err == nil {
+		err = syscall.Bind(fd, &syscall.SockaddrInet4{}) // the wildcard address: BSD lets only different addresses share a port
+	}
+	var bound syscall.Sockaddr
+	if err == nil {
+		bound, err = syscall.Getsockname(fd)
+	}
+	if err != nil {
+		release()
+		return "", nil, fmt.Errorf("reserve a port: %w", err)
+	}
+	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port), release, nil
 }
