@@ -21,7 +21,7 @@ func (n *Node) Status(context.Context) (api.Status, error) {
 			s.Vault = v.Lock().String()
 		}
 		if l := n.lease.status(); l.known {
-			s.Lease = &api.LeaseStatus{l.String(), l.left.Seconds()}
+			s.Lease = &api.LeaseStatus{State: l.String(), LeftSeconds: l.left.Seconds()}
 		}
 	}
 	if err := n.bare().Ready(); err != nil {
@@ -55,7 +55,7 @@ func ofReplica(s *api.Status, r replica.Status) {
 		Moves: r.Moves, Relay: (*api.RelayStatus)(r.Relay),
 	}
 	for _, c := range r.Candidates {
-		s.Candidates = append(s.Candidates, api.CandidateStatus{c.Address, milliseconds(c.RTT), c.InUse, c.Down})
+		s.Candidates = append(s.Candidates, api.CandidateStatus{Address: c.Address, RTTMillis: milliseconds(c.RTT), InUse: c.InUse, Down: c.Down})
 	}
 }
 

@@ -47,14 +47,14 @@ func TestJobs_FixCells(t *testing.T) {
 	if len(wrong) != 2 || wrong[1].Line != 4 || !cmp.Equal(wrong[1].Columns, []string{"name"}) {
 		t.Fatalf("wrong are %+v", wrong)
 	}
-	_, err = j.Fix(job.ID, []api.Correction{{3, "employees", "12"}, {3, "email", "b@bolt.example"}})
+	_, err = j.Fix(job.ID, []api.Correction{{Line: 3, Column: "employees", Cell: "12"}, {Line: 3, Column: "email", Cell: "b@bolt.example"}})
 	must(t, err)
 	if wrong := try(); len(wrong) != 1 || wrong[0].Line != 4 {
 		t.Fatalf("wrong stay %+v", wrong)
 	}
 	stop()
 	j, _ = o.service(dir)
-	_, err = j.Fix(job.ID, []api.Correction{{4, "name", "Crane"}})
+	_, err = j.Fix(job.ID, []api.Correction{{Line: 4, Column: "name", Cell: "Crane"}})
 	must(t, err)
 	if n := len(o.accounts()); n != 0 {
 		t.Fatalf("%d accounts are there before the import", n)
@@ -67,7 +67,7 @@ func TestJobs_FixCells(t *testing.T) {
 	if got := o.accounts(); got["Bolt"] == nil || got["Crane"] == nil {
 		t.Errorf("there are %v", got)
 	}
-	if _, err := j.Fix(job.ID, []api.Correction{{4, "name", "Crane"}}); crm.CodeOf(err) != crm.CodeInvalid {
+	if _, err := j.Fix(job.ID, []api.Correction{{Line: 4, Column: "name", Cell: "Crane"}}); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("cells of what was imported are corrected: %v", err)
 	}
 }

@@ -108,7 +108,7 @@ func (d *desk) serve() {
 	keys, err := keyring.Open(keyring.Config{Now: d.clock})
 	must(d.tb, err)
 	must(d.tb, keys.Grow())
-	core := app.New(app.Config{Node: d, Self: deskNode, Audit: d.audit, Watch: d.watch, Keys: keys, Logger: slog.New(slog.DiscardHandler),
+	core := app.New(app.Config{Node: d, Self: deskNode, Master: true, Audit: d.audit, Watch: d.watch, Keys: keys, Logger: slog.New(slog.DiscardHandler),
 		Now: d.clock, Validators: slices.Concat(records.Validators(), reports.Validators())})
 	work, err := jobs.Open(jobs.Config{Dir: filepath.Join(d.tb.TempDir(), "jobs"), App: core, Site: d.site, Now: d.clock, Logger: slog.New(slog.DiscardHandler),
 		Replace: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }, MinFree: 1})
