@@ -42,6 +42,9 @@ type live struct {
 }
 
 func TestLive(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: starts a whole cluster and Prometheus")
+	}
 	t.Parallel()
 	l := newLive(t)
 	l.work(t)

@@ -185,6 +185,9 @@ const current, next = syncproto.MaxVersion, syncproto.MaxVersion + 1
 // the next version is used once every master knows it, also by sessions that began
 // before.
 func TestUpgrade_OneNodeAtATime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: restarts every node of a cluster")
+	}
 	dir := t.TempDir()
 	inBubble(t, func(t *testing.T, ctx context.Context) {
 		u := newUpgrade(t, ctx, dir)

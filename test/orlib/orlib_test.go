@@ -11,6 +11,9 @@ import (
 
 // The planner finds the published best values, and proves that nothing is better. `make bench` has the largest too.
 func TestSolve_FindsPublishedOptima(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: solves every instance to optimality")
+	}
 	list, err := Read("../../../shared/data/orlib", 500)
 	if err != nil {
 		t.Skip("the instances of the OR-Library are not there: ", err)

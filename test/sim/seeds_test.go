@@ -76,6 +76,9 @@ func writeFailure(t *testing.T, s *Script, why error) string {
 
 // TestFixedSeeds plays the scripts of failures that were mended.
 func TestFixedSeeds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: make test-smoke runs these")
+	}
 	paths, err := filepath.Glob("testdata/seeds/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("scripts: %v, %v", paths, err)
@@ -101,7 +104,11 @@ func TestFixedSeeds(t *testing.T) {
 // have: the traces must be the same, event for event, and no two alike.
 func TestPlay_IsDeterministic(t *testing.T) {
 	tpl, seen := mustTemplate(t), map[string]uint64{}
-	for _, rare := range [][]string{nil, {"relay", "clone"}, {"relay", "rewind"}, {"putback"}} {
+	cases := [][]string{nil, {"relay", "clone"}, {"relay", "rewind"}, {"putback"}}
+	if testing.Short() {
+		cases = cases[1:2]
+	}
+	for _, rare := range cases {
 		s := scriptWith(rare...)
 		first, again := mustPlay(t, tpl, s), mustPlay(t, tpl, s)
 		if first.Hash != again.Hash || first.Events != again.Events {

@@ -112,6 +112,9 @@ func TestFrontier_MoreSitesWaitLess(t *testing.T) {
 
 // 200 sites and five roles take a few seconds.
 func TestSolve_LargeFleet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: plans 200 sites")
+	}
 	p := world(t, 200, 200)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
