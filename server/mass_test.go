@@ -104,6 +104,7 @@ func TestMassUpdate(t *testing.T) {
 		testMassBadRequests(t, branch)
 		testMassAsSalesUser(t, master, branch)
 		testMassInterrupted(t, branch)
+		testMassResumed(t, branch)
 	})
 }
 
@@ -269,6 +270,28 @@ func testMassInterrupted(t *testing.T, branch *running) {
 	defer stop()
 	wantMass(t, finished(t, j, job.ID), api.JobDone, api.Counts{Updated: len(ids) - 1, Skipped: 1})
 	wantCount(t, branch, "mass_update_part", `mass_update == "`+job.Mass.MassUpdate+`"`, 2)
+}
+
+func testMassResumed(t *testing.T, branch *running) {
+	oldAccounts(t, branch, "R", 3)
+	var j *jobs.Jobs
+	var once sync.Once
+	j, stop := massService(t, branch, t.TempDir(), func(crm.Request) (err error) {
+		once.Do(func() {
+			_, err = j.Cancel(1)
+			err = errors.Join(err, context.Canceled)
+		})
+		return err
+	})
+	defer stop()
+	caller := app.Caller{Actor: "test"}
+	job, err := j.StartMass(t.Context(), caller, describe("R"))
+	must(t, err)
+	wantMass(t, finished(t, j, job.ID), api.JobStopped, api.Counts{})
+	_, err = j.Resume(job.ID, caller)
+	must(t, err)
+	wantMass(t, finished(t, j, job.ID), api.JobDone, api.Counts{Updated: 3})
+	wantCount(t, branch, "account", describe("R").Filter, 0)
 }
 
 // An offline branch reports its records as pending. After a restart, and once it is online, the
