@@ -2,8 +2,8 @@ package api
 
 // A Duty is something that is to be done by some time.
 type Duty struct {
-	What    string `json:"what"` // task, reminder, answer or solve
-	By      string `json:"by"`   // a date of a task, else RFC 3339 in the time zone of whom it is for
+	What    string `json:"what" enum:"task,reminder,answer,solve"`
+	By      string `json:"by"` // a date of a task, else RFC 3339 in the time zone of whom it is for
 	Late    bool   `json:"late"`
 	Entity  string `json:"entity"`
 	ID      string `json:"id"`

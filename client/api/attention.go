@@ -12,7 +12,7 @@ import (
 type Attention struct {
 	ID         string       `json:"id"`
 	Token      string       `json:"token"`
-	Kind       string       `json:"kind"`   // conflict, parked, rejected or duplicate
+	Kind       string       `json:"kind" enum:"conflict,parked,rejected,duplicate,alert,notice"`
 	Status     string       `json:"status"` // open, resolved or dismissed
 	CreatedAt  time.Time    `json:"created_at"`
 	Message    string       `json:"message"`
@@ -33,8 +33,8 @@ type Attention struct {
 	Account    string       `json:"account,omitempty"`
 	Under      string       `json:"under,omitempty"` // the rejection this one depends on
 	Resolution string       `json:"resolution,omitempty"`
-	Rule       *BrokenRule  `json:"rule,omitempty"`  // that the edit breaks
-	Takes      []string     `json:"takes,omitempty"` // what resolve may take
+	Rule       *BrokenRule  `json:"rule,omitempty"`                                 // that the edit breaks
+	Takes      []string     `json:"takes,omitempty" enum:"lost,kept,apply,dismiss"` // what resolve may take
 }
 
 // A BrokenRule names the rule that kept an edit from standing. A rule whose version is

@@ -6,7 +6,7 @@ import "time"
 type Deed struct {
 	Number  int64     `json:"number"`
 	Time    time.Time `json:"time"`
-	Kind    string    `json:"kind"` // look, edit, export, reveal, session or act
+	Kind    string    `json:"kind" enum:"look,edit,export,reveal,session,act"`
 	Actor   string    `json:"actor,omitempty"`
 	Action  string    `json:"action"`
 	Entity  string    `json:"entity,omitempty"`

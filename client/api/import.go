@@ -28,9 +28,9 @@ type FileProfile struct {
 // A ImportColumn is a column of the file, and the paths of the fields that it fills.
 type ImportColumn struct {
 	Header string   `json:"header"`
-	Paths  []string `json:"paths"`            // none: the column is left out
-	By     string   `json:"by,omitempty"`     // how that is known: asked, program, name (of the field), or alias
-	Sample string   `json:"sample,omitempty"` // the first cell that has something in it
+	Paths  []string `json:"paths"`                                        // none: the column is left out
+	By     string   `json:"by,omitempty" enum:"asked,program,name,alias"` // how that is known: asked, program, name (of the field), or alias
+	Sample string   `json:"sample,omitempty"`                             // the first cell that has something in it
 }
 
 // An ImportOther is something that an import leaves out.

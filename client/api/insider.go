@@ -6,5 +6,5 @@ type Watched struct {
 	Shown    int    `json:"shown"`
 	Exported int    `json:"exported,omitempty"`
 	Usual    int    `json:"usual,omitempty"` // above which it is unusual for him; left out while too little is known
-	State    string `json:"state"`           // nothing, alert, step_up or block
+	State    string `json:"state" enum:"nothing,alert,step_up,block"`
 }

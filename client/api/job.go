@@ -30,7 +30,7 @@ func (s JobState) Unfinished() bool { return s.Active() || s == JobPending }
 // A Job is the import of one file, or a mass update.
 type Job struct {
 	ID      int           `json:"id"`
-	State   JobState      `json:"state"`
+	State   JobState      `json:"state" enum:"uploaded,waiting,running,pending,stopped,done,undoing,undone"`
 	Actor   string        `json:"actor"` // who has it done
 	Created time.Time     `json:"created"`
 	Changed time.Time     `json:"changed"`        // when State did

@@ -9,20 +9,20 @@ import (
 
 // Vitals are how a node is, as it tells the others. Zero values are left out.
 type Vitals struct {
-	Version         string    `json:"version"`                   // of the program
-	NotReady        string    `json:"not_ready,omitempty"`       // why it does not serve
-	DrainWaits      string    `json:"drain_waits,omitempty"`     // what keeps it from being drained
-	Requests        float64   `json:"request_rate,omitempty"`    // of clients a second, over about half a minute
-	Leads           bool      `json:"leads,omitempty"`           // of a master
-	Connected       bool      `json:"connected,omitempty"`       // of a replica, as all up to Lease: to the node above
-	Above           string    `json:"above,omitempty"`           // sync address of the master or relay in session, or of the last one
-	AboveMillis     float64   `json:"above_ms,omitempty"`        // round trip to it
-	Trouble         string    `json:"trouble,omitempty"`         // code of why there is no session
-	LagSeconds      float64   `json:"lag_seconds,omitempty"`     // how old is what it shows of the masters' order
-	Unsent          int       `json:"unsent,omitempty"`          // edits that no master has decided
-	Oldest          time.Time `json:"oldest_unsent,omitzero"`    // when the first of them was made
-	Differs         bool      `json:"differs,omitempty"`         // some of its records are not the masters', and are being repaired
-	Lease           string    `json:"lease,omitempty"`           // open, read_only or locked
+	Version         string    `json:"version"`                // of the program
+	NotReady        string    `json:"not_ready,omitempty"`    // why it does not serve
+	DrainWaits      string    `json:"drain_waits,omitempty"`  // what keeps it from being drained
+	Requests        float64   `json:"request_rate,omitempty"` // of clients a second, over about half a minute
+	Leads           bool      `json:"leads,omitempty"`        // of a master
+	Connected       bool      `json:"connected,omitempty"`    // of a replica, as all up to Lease: to the node above
+	Above           string    `json:"above,omitempty"`        // sync address of the master or relay in session, or of the last one
+	AboveMillis     float64   `json:"above_ms,omitempty"`     // round trip to it
+	Trouble         string    `json:"trouble,omitempty"`      // code of why there is no session
+	LagSeconds      float64   `json:"lag_seconds,omitempty"`  // how old is what it shows of the masters' order
+	Unsent          int       `json:"unsent,omitempty"`       // edits that no master has decided
+	Oldest          time.Time `json:"oldest_unsent,omitzero"` // when the first of them was made
+	Differs         bool      `json:"differs,omitempty"`      // some of its records are not the masters', and are being repaired
+	Lease           string    `json:"lease,omitempty" enum:"open,read_only,locked"`
 	LeaseSeconds    float64   `json:"lease_seconds,omitempty"`   // until people can only read; negative since then
 	Records         int       `json:"records,omitempty"`         // without those of the cluster itself
 	DiskUsed        int64     `json:"disk_used,omitempty"`       // bytes of its directory

@@ -12,17 +12,17 @@ type NodeText struct {
 	ID        string     `json:"id"`
 	Node      crm.NodeID `json:"node"`
 	Site      string     `json:"site"`
-	Role      string     `json:"role"`
+	Role      string     `json:"role" enum:"master,replica"`
 	Status    string     `json:"status"` // active or removed
 	City      string     `json:"city,omitempty"`
 	Sync      string     `json:"sync_address,omitempty"`
 	HTTP      string     `json:"http_address,omitempty"`
 	Raft      string     `json:"raft_address,omitempty"`
-	Protocol  uint16     `json:"protocol,omitempty"` // the newest version that it speaks; absent: not reported yet
-	Self      bool       `json:"self,omitempty"`     // the node that answers
-	State     string     `json:"state,omitempty"`    // by gossip: alive, suspect, dead or left
-	RTTMillis float64    `json:"rtt_ms,omitempty"`   // from here; absent: unmeasured
-	Since     *time.Time `json:"since,omitempty"`    // when State last changed, by this node's clock
+	Protocol  uint16     `json:"protocol,omitempty"`                             // the newest version that it speaks; absent: not reported yet
+	Self      bool       `json:"self,omitempty"`                                 // the node that answers
+	State     string     `json:"state,omitempty" enum:"alive,suspect,dead,left"` // by gossip: alive, suspect, dead or left
+	RTTMillis float64    `json:"rtt_ms,omitempty"`                               // from here; absent: unmeasured
+	Since     *time.Time `json:"since,omitempty"`                                // when State last changed, by this node's clock
 
 	ServiceText
 

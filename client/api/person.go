@@ -36,7 +36,7 @@ type Fate struct {
 	Entity string `json:"entity"`
 	Title  string `json:"title"`
 	Part   string `json:"part"`
-	Fate   string `json:"fate"` // erased, named, cleaned or kept
+	Fate   string `json:"fate" enum:"erased,named,cleaned,kept"`
 	Why    string `json:"why,omitempty"`
 	Until  string `json:"until,omitempty"` // day
 }

@@ -31,7 +31,7 @@ type SavedReport struct {
 	Limit       int    `json:"limit,omitempty"`
 	Currency    string `json:"currency,omitempty"`
 	RateDate    string `json:"rate_date,omitempty"`
-	Shown       string `json:"shown,omitempty"` // table, pivot, bars, line, funnel, map or number
+	Shown       string `json:"shown,omitempty" enum:"table,pivot,bars,line,funnel,map,number"`
 	Shared      bool   `json:"shared,omitempty"`
 	Description string `json:"description,omitempty"`
 	By          string `json:"by,omitempty"` // whose report it is
@@ -70,5 +70,5 @@ type UnratedText struct {
 type ColumnText struct {
 	Name   string `json:"name"`
 	Kind   string `json:"kind"`
-	Bucket string `json:"bucket,omitempty"` // day, week, month, quarter or year
+	Bucket string `json:"bucket,omitempty" enum:"day,week,month,quarter,year"`
 }

@@ -11,10 +11,10 @@ type SessionText struct {
 	Agent     string     `json:"agent"`
 	Made      time.Time  `json:"made"`
 	Seen      time.Time  `json:"seen"`
-	Confirmed *time.Time `json:"confirmed,omitempty"` // when he last did; left out: somebody else vouched for him
-	Current   bool       `json:"current,omitempty"`   // it is the one of this request
-	May       []string   `json:"may,omitempty"`       // of this session: what of an administrator's work is his: administer (all rights), audit, approve (emergencies) and erase (persons)
-	Owes      string     `json:"owes,omitempty"`      // set_up or confirm: nothing else is served before he has added, or shown, more than a password
+	Confirmed *time.Time `json:"confirmed,omitempty"`                                 // when he last did; left out: somebody else vouched for him
+	Current   bool       `json:"current,omitempty"`                                   // it is the one of this request
+	May       []string   `json:"may,omitempty" enum:"administer,audit,approve,erase"` // of this session: what of an administrator's work is his: administer (all rights), audit, approve (emergencies) and erase (persons)
+	Owes      string     `json:"owes,omitempty" enum:"set_up,confirm"`                // set_up or confirm: nothing else is served before he has added, or shown, more than a password
 }
 
 // A Proof authenticates a user: an e-mail address and a password, with a code if the account has a

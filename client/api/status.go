@@ -87,7 +87,7 @@ type ReplicaStatus struct {
 
 // A LeaseStatus says what people may do at the node by the lease that masters have signed.
 type LeaseStatus struct {
-	State       string  `json:"state"`        // open, read_only or locked
+	State       string  `json:"state" enum:"open,read_only,locked"`
 	LeftSeconds float64 `json:"left_seconds"` // until it is read-only; negative since then
 }
 

@@ -136,8 +136,41 @@ func (d document) finishTypes() {
 	all["Trial"].Properties["records"] = listOf(ref("Item"))
 	all["RolloutRequest"].Properties["plan"] = plan
 	all["CrmOpText"].Required = []string{"op", "entity"}
+	all["SavedReport"].Required = append(all["SavedReport"].Required, "id")
+	for _, owner := range []string{"AccessExplanation", "AccessReason", "PrivacyExport", "PrivacyTold"} { // their lists are never nil
+		for _, p := range all[owner].Properties {
+			p.Nullable = false
+		}
+	}
+	d.listValues()
 	for _, code := range slices.Sorted(maps.Keys(statuses)) {
 		all["Problem"].Properties["code"].Enum = append(all["Problem"].Properties["code"].Enum, code)
+	}
+}
+
+// listValues gives the values of enumerations that package crm defines. Package api uses enum tags.
+func (d document) listValues() {
+	var kinds []string
+	for k := crm.Text; k <= crm.File; k++ {
+		kinds = append(kinds, k.String())
+	}
+	levels := []string{"none", "own", "team", "territory", "all"}
+	for member, values := range map[string][]string{
+		"FieldText.kind":            kinds,
+		"ColumnText.kind":           kinds,
+		"EntityText.home":           {string(crm.HomeRoot), string(crm.HomeShared), string(crm.HomeHeadOffice)},
+		"AccessReason.action":       {"read", "create", "edit", "delete", "export", "reveal"},
+		"AccessReason.level":        levels,
+		"AccessReason.why":          slices.Concat(levels, []string{"shared", "beyond"}),
+		"PrivacyAcknowledged.state": {"forgotten", "pending", "removed"},
+		"SchemadiffChange.action":   {"add", "change", "retire", "restore"},
+	} {
+		schema := formatted("")
+		for _, v := range values {
+			schema.Enum = append(schema.Enum, v)
+		}
+		owner, name, _ := strings.Cut(member, ".")
+		d.types.Map()[owner].Properties[name] = schema
 	}
 }
 
