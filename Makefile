@@ -52,7 +52,7 @@ web: web/dist/index.html
 web/node_modules/.package-lock.json: web/package-lock.json
 	cd web && npm ci --no-audit --no-fund
 
-web/dist/index.html: web/node_modules/.package-lock.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
+web/dist/index.html: web/node_modules/.package-lock.json docs/openapi.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
 	cd web && npm run build
 
 # make demo          a cluster that keeps running; make demo STORY=1 runs the story and exits

@@ -1,23 +1,12 @@
 import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
-import type { Note } from "./records";
+import type { Api } from "./types";
 
 // An Attached is a file of a record.
-export interface Attached {
-  id: string;
-  name: string;
-  type: string;
-  size: number; // bytes
-  attached_at: string;
-  attached_by: string;
-  token: string;
-}
+export type Attached = Api["FileText"];
 
 // An Annex is what the page of any record shows beside its fields.
-interface Annex {
-  files: Attached[];
-  attention: Note[];
-}
+type Annex = Api["Annex"];
 
 const none: Annex = { files: [], attention: [] };
 
@@ -27,7 +16,7 @@ export const annexOf = (record: string) => ["list", "attention", "of", record];
 export function useAnnex(entity: string, id: string): Annex & { error: Error | null } {
   const { data = none, error } = useQuery({
     queryKey: annexOf(id),
-    queryFn: ({ signal }) => get<Annex>(`${entity}/${id}/annex`, {}, signal),
+    queryFn: ({ signal }) => get(`${entity}/${id}/annex`, {}, signal),
     meta: { shows: ["file"] },
   });
   return { ...data, error };

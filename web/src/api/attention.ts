@@ -1,57 +1,24 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { ask, get, Problem, page } from "./client";
 import { queries } from "./hooks";
-import type { Item } from "./types";
+import type { Api, Item } from "./types";
 
-export interface Side {
-  value: unknown;
-  actor?: string;
-  node?: number;
-  at?: string;
-}
+export type Side = Api["CrmSide"];
 
-export interface Op {
-  op: string;
-  entity: string;
-  record: string;
-  fields?: Record<string, unknown>;
-}
+export type Op = Api["CrmOpText"];
 
-export type Take = "lost" | "kept" | "apply" | "dismiss";
+export type Take = Api["Resolution"]["take"];
 
 // An Attention is an edit, or something that a node has noticed, which a person must see.
-export interface Attention {
-  id: string;
-  kind: "conflict" | "parked" | "rejected" | "duplicate" | "alert" | "notice";
-  created_at: string;
-  message: string;
-  code?: string;
-  entity?: string;
-  record?: string;
-  title?: string;
-  field?: string;
-  kept?: Side;
-  lost?: Side;
-  ops?: Op[];
-  actor?: string;
-  takes?: Take[];
-}
+export type Attention = Api["Attention"];
 
-export interface Work {
-  what: "task" | "reminder" | "answer" | "solve";
-  by: string;
-  late: boolean;
-  entity: string;
-  id: string;
-  title: string;
-  account?: string;
-}
+export type Work = Api["Duty"];
 
 // The keys begin as those of lists do, so that the node's word of a change refreshes them.
 export const useAttention = () =>
   useQuery({
     queryKey: ["list", "attention"],
-    queryFn: ({ signal }) => get<{ items: Attention[]; next?: string }>("attention", { limit: 100 }, signal),
+    queryFn: ({ signal }) => get("attention", { limit: 100 }, signal),
   });
 
 const warning = 3_600_000; // milliseconds before a case is late
@@ -61,7 +28,7 @@ export const useDue = () =>
   useQuery({
     queryKey: ["list", "case", "late"],
     queryFn: async ({ signal }) => {
-      const { items } = await get<{ items: Work[] }>("agenda", {}, signal);
+      const { items } = await get("agenda", {}, signal);
       return items.filter((w) => w.late || (w.entity === "case" && Date.parse(w.by) - Date.now() < warning));
     },
     meta: { shows: ["activity"] },

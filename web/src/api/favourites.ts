@@ -2,18 +2,12 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { ask, get } from "./client";
 import { queries } from "./hooks";
 
-export interface Favourite {
-  id: string;
-  entity: string;
-  title: string;
-}
-
 const key = ["list", "favourite", "mine"];
 
 export const useFavourites = () =>
   useQuery({
     queryKey: key,
-    queryFn: async ({ signal }) => (await get<{ items: Favourite[] }>("favourites", {}, signal)).items,
+    queryFn: async ({ signal }) => (await get("favourites", {}, signal)).items,
   });
 
 // useFavour makes a record one of the user's favourites, or no longer.

@@ -1,7 +1,7 @@
 import { QueryClient, useQuery } from "@tanstack/react-query";
 import { spoken } from "../ui/labels";
 import { get, Problem } from "./client";
-import type { Entity, Item, Schema, Status } from "./types";
+import type { Entity } from "./types";
 
 export const queries = new QueryClient({
   defaultOptions: {
@@ -16,7 +16,7 @@ export const queries = new QueryClient({
   },
 });
 
-export const schemaQuery = { queryKey: ["schema"], queryFn: () => get<Schema>("schema") };
+export const schemaQuery = { queryKey: ["schema"], queryFn: () => get("schema") };
 
 export const useSchema = () => useQuery({ ...schemaQuery, select: spoken });
 
@@ -30,7 +30,7 @@ export function useEntity(name: string): Entity | undefined {
 export const useStatus = () =>
   useQuery({
     queryKey: ["status"],
-    queryFn: ({ signal }) => get<Status>("status", {}, signal),
+    queryFn: ({ signal }) => get("status", {}, signal),
     refetchInterval: 5_000,
     retry: false,
   });
@@ -38,6 +38,6 @@ export const useStatus = () =>
 export const useItem = (entity: string, id: string) =>
   useQuery({
     queryKey: ["item", entity, id],
-    queryFn: ({ signal }) => get<Item>(`${entity}/${id}`, { expand: "*" }, signal),
+    queryFn: ({ signal }) => get(`${entity}/${id}`, { expand: "*" }, signal),
     enabled: id !== "",
   });

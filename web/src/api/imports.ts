@@ -3,79 +3,20 @@ import { ask, get, Problem } from "./client";
 import { queries } from "./hooks";
 import { attempt } from "./idempotency";
 import { prove } from "./session";
-
-export type JobState = "uploaded" | "waiting" | "running" | "pending" | "stopped" | "done" | "undoing" | "undone";
+import type { Api } from "./types";
 
 // A Spec says what becomes of the rows of a file; its members are the flags of `tradepost import`.
-export interface Spec {
-  entity: string;
-  map?: string[];
-  map_value?: string[];
-  set?: string[];
-  ignore_unmapped?: boolean;
-  key?: string;
-  key_from?: string[];
-  skip_doubles?: boolean;
-  create_links?: string[];
-  mode?: string;
-  currency?: string;
-  encoding?: string;
-  delimiter?: string;
-  dates?: string;
-  decimals?: string;
-  zone?: string;
-}
+export type Spec = Api["ImportSpec"];
 
-export interface Column {
-  header: string;
-  paths: string[] | null;
-  by?: "asked" | "program" | "name" | "alias";
-  sample?: string;
-}
+export type Column = Api["ImportColumn"];
 
 // A Finding is what the node has found out of a file.
-export interface Finding {
-  rows: number;
-  encoding?: string;
-  dates?: string;
-  dates_doubtful?: boolean;
-  decimals?: string;
-  program?: string;
-  key?: string;
-  columns: Column[];
-  left_out?: { what: string; count: number; taker?: string }[];
-  homeless?: { what: string; count: number }[];
-}
+export type Finding = Api["FileProfile"];
 
-export interface Counts {
-  created: number;
-  updated: number;
-  unchanged: number;
-  failed: number;
-  skipped: number;
-  partial?: number;
-  created_links?: number;
-  alike?: number;
-  pending: number;
-}
+export type Counts = Api["Counts"];
 
-export interface Job {
-  id: number;
-  state: JobState;
-  actor: string;
-  created: string;
-  changed: string;
-  mass?: unknown; // set if the job is a mass update, which has no file and no spec
-  file: { name: string; bytes: number };
-  spec: Spec;
-  dry_run: boolean;
-  found?: Finding;
-  counts: Counts;
-  failed_rows: boolean;
-  error?: { code: string; message: string };
-  undo?: { deleted: number; restored: number; left: number };
-  left?: { entity: string; id: string; title?: string; why: string }[];
-}
+// A Job has no spec until it is started. That of a mass update has neither a file nor a spec.
+export type Job = Api["Job"];
 
 export const isActive = (job: Pick<Job, "state">) => ["waiting", "running", "undoing"].includes(job.state);
 
@@ -88,7 +29,7 @@ export const rowsOf = (n: Counts) => n.created + n.updated + n.unchanged + n.fai
 export const useJobs = () =>
   useQuery({
     queryKey: ["jobs"],
-    queryFn: async ({ signal }) => (await get<{ items: Job[] }>("jobs", {}, signal)).items.filter((job) => !job.mass),
+    queryFn: async ({ signal }) => (await get("jobs", {}, signal)).items.filter((job) => !job.mass),
     refetchInterval: (query) => pollInterval(query.state.data ?? [], 1_000),
     staleTime: 0,
   });
@@ -97,7 +38,7 @@ export const useJobs = () =>
 export const useJob = (id: string) =>
   useQuery({
     queryKey: ["jobs", Number(id)],
-    queryFn: ({ signal }) => get<Job>(`jobs/${id}`, {}, signal),
+    queryFn: ({ signal }) => get(`jobs/${id}`, {}, signal),
     refetchInterval: (query) => pollInterval(query.state.data ? [query.state.data] : [], 500),
     staleTime: 0,
   });
@@ -134,53 +75,34 @@ export const useSurvey = (id: number, entity: string, encoding: string, enabled:
   useQuery({
     queryKey: ["jobs", id, "survey", entity, encoding],
     queryFn: ({ signal }) =>
-      ask<Finding>("POST", `jobs/${id}/survey`, { body: { entity, encoding, ignore_unmapped: true }, signal }),
+      ask("POST", `jobs/${id}/survey`, { body: { entity, encoding, ignore_unmapped: true }, signal }),
     enabled: enabled && entity !== "",
     staleTime: Number.POSITIVE_INFINITY,
   });
 
 // A Row is what a row of the file would come to.
-export interface Row {
-  line: number;
-  fate: "created" | "updated" | "unchanged" | "failed" | "skipped";
-  cells: string[];
-  fields?: Record<string, unknown>;
-  changed?: string[];
-  columns?: string[];
-  message?: string;
-}
+export type Row = Api["PreviewRow"];
 
 export const usePreview = (id: number, spec: Spec, enabled: boolean) =>
   useQuery({
     queryKey: ["jobs", id, "preview", spec],
-    queryFn: ({ signal }) =>
-      ask<{ found: Finding; items: Row[] }>("POST", `jobs/${id}/preview`, { body: spec, signal }),
+    queryFn: ({ signal }) => ask("POST", `jobs/${id}/preview`, { body: spec, signal }),
     enabled,
     placeholderData: keepPreviousData,
   });
 
 // A Wrong is a row that failed, or would.
-export interface Wrong {
-  line: number;
-  code: string;
-  message: string;
-  columns: string[];
-  cells: string[];
-}
+export type Wrong = Api["InvalidRow"];
 
 export const useWrong = (job: Job) =>
   useQuery({
     queryKey: ["jobs", job.id, "cells", job.changed, job.state],
-    queryFn: ({ signal }) => get<{ header: string[]; items: Wrong[] }>(`jobs/${job.id}/cells`, { limit: 200 }, signal),
+    queryFn: ({ signal }) => get(`jobs/${job.id}/cells`, { limit: 200 }, signal),
     enabled: job.failed_rows && !isActive(job),
     placeholderData: keepPreviousData,
   });
 
-export interface Fix {
-  line: number;
-  column: string;
-  cell: string;
-}
+export type Fix = Api["Correction"];
 
 const known = (job: Job) => {
   queries.setQueryData(["jobs", job.id], job);
@@ -188,13 +110,13 @@ const known = (job: Job) => {
   return job;
 };
 
-export async function start(id: number, spec: Spec, dry: boolean, fixes: Fix[] = []): Promise<Job> {
+export async function start(id: number, spec: Spec | undefined, dry: boolean, fixes: Fix[] = []): Promise<Job> {
   if (fixes.length > 0) await ask("PUT", `jobs/${id}/cells`, { body: { cells: fixes } });
-  return known(await ask<Job>("POST", `jobs/${id}/start`, { body: { ...spec, dry_run: dry } }));
+  return known(await ask("POST", `jobs/${id}/start`, { body: { ...spec, dry_run: dry } }));
 }
 
 export const turn = async (id: number, action: "cancel" | "resume" | "undo") =>
-  known(await ask<Job>("POST", `jobs/${id}/${action}`));
+  known(await ask("POST", `jobs/${id}/${action}`));
 
 export async function forget(id: number): Promise<void> {
   await ask("DELETE", `jobs/${id}`);

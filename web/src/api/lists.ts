@@ -2,7 +2,7 @@ import { keepPreviousData, queryOptions, useInfiniteQuery, useQueries, useQuery 
 import { useCallback, useMemo, useState } from "react";
 import { all } from "../ui/filter/text";
 import { get, page } from "./client";
-import type { Item, Money, Page } from "./types";
+import type { Api, Item, Page } from "./types";
 
 export interface Asked {
   entity: string;
@@ -95,17 +95,13 @@ export function useRows(asked: Asked) {
 
 const pagesOf = (results: { data?: Page }[]) => results.map((r) => r.data);
 
-export interface Report {
-  columns: { name: string; kind: string }[];
-  rows: unknown[][];
-  totals: (number | string | Money | null)[];
-}
+export type Report = Pick<Api["ReportText"], "columns" | "rows" | "totals">;
 
 // useReport counts and adds up records of an entity; see /api/v1/reports.
 export const useReport = (asked: { entity: string; filter: string; group?: string; measure: string }, enabled = true) =>
   useQuery({
     queryKey: ["list", asked.entity, "report", asked],
-    queryFn: ({ signal }) => get<Report>("reports", asked, signal),
+    queryFn: ({ signal }) => get("reports", asked, signal),
     placeholderData: keepPreviousData,
     enabled,
   });

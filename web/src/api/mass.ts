@@ -18,26 +18,22 @@ export interface MassResult {
   why: string; // the reason for the first record or value that was left
 }
 
-type MassJob = Pick<Job, "id" | "state" | "counts" | "error" | "left"> & {
-  mass: { mass_update?: string; kept: number };
-};
-
-const resultOf = (job: MassJob): MassResult => ({
-  id: job.mass.mass_update ?? "",
+const resultOf = (job: Job): MassResult => ({
+  id: job.mass?.mass_update ?? "",
   changed: job.counts.updated,
   failed: job.counts.failed,
-  kept: job.mass.kept,
+  kept: job.mass?.kept ?? 0,
   why: job.left?.[0]?.why ?? "",
 });
 
 // run starts the job of a mass update and follows it until it ends or awaits the masters. If the node
 // becomes unreachable, run throws and the job continues there.
 async function run(body: object, onProgress?: (result: MassResult) => void): Promise<MassResult> {
-  let job = await ask<MassJob>("POST", "mass-updates", { body });
+  let job = await ask("POST", "mass-updates", { body });
   for (;;) {
     onProgress?.(resultOf(job));
     if (!isActive(job)) break;
-    job = await get<MassJob>(`jobs/${job.id}`, { timeout: "500ms" });
+    job = await get(`jobs/${job.id}`, { timeout: "500ms" });
   }
   if (job.state === "stopped") {
     throw new Problem(0, job.error?.code ?? "timeout", job.error?.message ?? "The job was canceled.");

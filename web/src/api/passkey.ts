@@ -1,9 +1,5 @@
 import { ask } from "./client";
 
-interface Asked {
-  publicKey: PublicKeyCredentialRequestOptionsJSON;
-}
-
 // Passkeys are made for a name, so there are none where the node is opened by its number.
 export const knowsPasskeys = () =>
   typeof window.PublicKeyCredential?.parseRequestOptionsFromJSON === "function" &&
@@ -11,7 +7,7 @@ export const knowsPasskeys = () =>
 
 // passkey asks one of the user's passkeys who he is, and returns its answer for the node.
 export async function passkey(): Promise<unknown> {
-  const { publicKey } = await ask<Asked>("POST", "session/passkey");
+  const { publicKey } = await ask("POST", "session/passkey");
   const answer = await navigator.credentials.get({
     publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(publicKey),
   });

@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { ask, get, page } from "./client";
 import { queries } from "./hooks";
-import type { Item } from "./types";
+import type { Api, Item } from "./types";
 
 // A User is a person who works here.
 export interface User {
@@ -48,29 +48,19 @@ export const useUsers = () =>
   });
 
 // A SignIn is how a user signs in, and when he was last at this node.
-export interface SignIn {
-  user: string;
-  ways: ("password" | "totp" | "passkey" | "identity")[];
-  invited?: string; // until when an invitation waits for him
-  seen?: string;
-  now?: boolean;
-}
+export type SignIn = Api["SignIn"];
 
 export const useSignIns = () =>
   useQuery({
     queryKey: ["list", "user", "sign-ins"],
-    queryFn: async ({ signal }) =>
-      new Map((await get<{ items: SignIn[] }>("sign-ins", {}, signal)).items.map((in_) => [in_.user, in_])),
+    queryFn: async ({ signal }) => new Map((await get("sign-ins", {}, signal)).items.map((in_) => [in_.user, in_])),
     refetchInterval: 60_000, // nobody tells of sessions
   });
 
-export interface Invitation {
-  path: string;
-  until: string;
-}
+export type Invitation = Api["Invitation"];
 
 export const invite = async (user: string, afresh: boolean): Promise<Invitation> => {
-  const made = await ask<Invitation>("POST", `user/${user}/invitation`, { body: { afresh } });
+  const made = await ask("POST", `user/${user}/invitation`, { body: { afresh } });
   queries.invalidateQueries({ queryKey: ["list", "user"] });
   return made;
 };

@@ -1,22 +1,15 @@
 import { useQuery } from "@tanstack/react-query";
 import { ask, get, Problem, page } from "./client";
-import type { Entity, Item } from "./types";
+import type { Api, Entity, Item } from "./types";
 
 // Written is the node's answer to an edit: node and seq name it.
-export interface Written {
-  saved: "here" | "everywhere";
-  node: number;
-  seq: number;
-  record?: Item | null;
-  records?: (Item | null)[];
-  warnings?: { item?: string; message: string }[];
-}
+export type Written = Api["Written"];
 
 export type Fields = Record<string, unknown>;
 
 export const tokenOf = (item: Item): string => String(item._token ?? item.token);
 
-export const create = (entity: string, fields: Fields) => ask<Written>("POST", entity, { body: fields });
+export const create = (entity: string, fields: Fields) => ask("POST", entity, { body: fields });
 
 // newID is a UUIDv7, as nodes give them. Browsers have randomUUID only where the line is encrypted.
 export function newID(): string {
@@ -42,19 +35,19 @@ export async function createOnce(entity: Entity, id: string, fields: Fields): Pr
 }
 
 export const change = (entity: string, id: string, seen: string, fields: Fields) =>
-  ask<Written>("PATCH", `${entity}/${id}`, { body: fields, seen });
+  ask("PATCH", `${entity}/${id}`, { body: fields, seen });
 
-export const remove = (entity: string, id: string, seen: string) => ask<Written>("DELETE", `${entity}/${id}`, { seen });
+export const remove = (entity: string, id: string, seen: string) => ask("DELETE", `${entity}/${id}`, { seen });
 
 // merge makes the record gone the one kept, which takes the named fields of it.
 export const merge = (entity: string, gone: string, kept: string, take: string[]) =>
-  ask<Written>("POST", `${entity}/${gone}/merge`, { body: { into: kept, take } });
+  ask("POST", `${entity}/${gone}/merge`, { body: { into: kept, take } });
 
-export const restore = (entity: string, id: string) => ask<Written>("POST", `${entity}/${id}/restore`, { body: {} });
+export const restore = (entity: string, id: string) => ask("POST", `${entity}/${id}/restore`, { body: {} });
 
 // undo takes back one edit. What others have changed since stays, and is left.
 export const undo = (edit: { node: number; seq: number }) =>
-  ask<{ left: { field?: string; title: string; message: string }[] | null }>("POST", "undo", {
+  ask("POST", "undo", {
     body: { node: edit.node, seq: edit.seq },
   });
 
@@ -65,18 +58,12 @@ export async function undoWhole(edit: Written): Promise<void> {
 }
 
 export const reveal = (entity: string, id: string, field: string, reason: string) =>
-  ask<{ value: string }>("POST", `${entity}/${id}/reveal`, { body: { field, reason } });
+  ask("POST", `${entity}/${id}/reveal`, { body: { field, reason } });
 
-export interface Op {
-  op: "create" | "patch" | "delete";
-  entity: string;
-  record?: string;
-  seen?: string;
-  fields?: Fields;
-}
+export type Op = Omit<Api["CrmOpText"], "fields"> & { fields?: Fields };
 
 // mutate makes an edit of several records that stands or falls whole.
-export const mutate = (intent: string, ops: Op[]) => ask<Written>("POST", "mutations", { body: { intent, ops } });
+export const mutate = (intent: string, ops: Op[]) => ask("POST", "mutations", { body: { intent, ops } });
 
 // mutateOnce makes a record of a known id, and other changes with it. Who asks again after a line broke
 // makes only the others.
@@ -96,36 +83,16 @@ export function waiting(item: Item): Set<number> | undefined {
   return pending === undefined ? undefined : new Set(fields.map((f) => Number(f.split(".")[0])));
 }
 
-export interface Side {
-  value?: unknown;
-  actor?: string;
-  at?: string;
-}
-
 // A Note is an edit of a record that needs a person: it lost to another, waits for review or was refused.
-export interface Note {
-  id: string;
-  kind: "conflict" | "parked" | "rejected" | "duplicate";
-  message: string;
-  field?: string;
-  label?: string;
-  kept?: Side;
-  lost?: Side;
-  actor?: string;
-  node?: number; // with seq the edit
-  seq?: number;
-  created_at: string;
-  takes?: string[];
-}
+export type Note = Api["Attention"];
 
-export const settle = (note: string, take: string) =>
-  ask<Written>("POST", `attention/${note}/resolve`, { body: { take } });
+export const settle = (note: string, take: string) => ask("POST", `attention/${note}/resolve`, { body: { take } });
 
 // useSites returns how to name the site of a node.
 export function useSites(): (node: number | undefined) => string {
   const nodes = useQuery({
     queryKey: ["nodes", "sites"],
-    queryFn: ({ signal }) => get<{ items: { node: number; site: string }[] }>("nodes", {}, signal),
+    queryFn: ({ signal }) => get("nodes", {}, signal),
     staleTime: 600_000,
   });
   return (node) => (node ? (nodes.data?.items.find((n) => n.node === node)?.site ?? `#${node}`) : "");

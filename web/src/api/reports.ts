@@ -3,9 +3,9 @@ import { quoted } from "../ui/filter/text";
 import { ask, get, page, type Reflected, reflected } from "./client";
 import { queries } from "./hooks";
 import { change, create, createOnce, type Fields, mutate, newID, type Op, remove } from "./records";
-import type { Kind, Schema } from "./types";
+import type { Api, Schema } from "./types";
 
-export type Shown = "table" | "pivot" | "bars" | "line" | "funnel" | "map" | "number";
+export type Shown = NonNullable<Api["SavedReport"]["shown"]>;
 
 // An Asked says what a report computes, in the texts of /api/v1/reports.
 export interface Asked {
@@ -21,49 +21,17 @@ export interface Asked {
 }
 
 // A Saved is a report that somebody keeps.
-export interface Saved extends Asked {
-  id: string;
-  name: string;
-  shown: Shown;
-  shared?: boolean;
-  description?: string;
-  by?: string;
-}
+export type Saved = Api["SavedReport"];
 
-export type Bucket = "day" | "week" | "month" | "quarter" | "year";
+export type Bucket = NonNullable<Column["bucket"]>;
 
-export interface Column {
-  name: string;
-  kind: Kind;
-  bucket?: Bucket;
-}
+export type Column = Api["ColumnText"];
 
-export interface Result {
-  columns: Column[]; // groups, then the currency of amounts, then measures
-  rows: unknown[][];
-  totals: unknown[];
-  before?: unknown[]; // totals of the period before
-  filter?: string; // of the records that count
-  omitted?: number; // rows beyond the most that an answer has
-  mixed: number;
-  unrated?: { currency: string; records: number }[];
-}
+export type Result = Api["ReportText"];
 
-export interface Dashboard {
-  id: string;
-  name: string;
-  shared?: boolean;
-  by?: string;
-}
+export type Dashboard = Api["DashboardText"];
 
-export interface Card {
-  id: string;
-  place: string;
-  width: number; // of four columns
-  report: Saved;
-  result?: Result;
-  problem?: { code: string; detail: string };
-}
+export type Card = Api["Card"];
 
 // The keys begin as those of lists do, so that the node's word of a change refreshes them.
 const saved = ["list", "saved_report", "all"];
@@ -71,7 +39,7 @@ const saved = ["list", "saved_report", "all"];
 export const useResult = (asked: Asked) =>
   useQuery({
     queryKey: ["list", asked.entity, "result", asked],
-    queryFn: ({ signal }) => reflected<Result>("reports", { ...asked, expand: "*" }, signal),
+    queryFn: ({ signal }) => reflected("reports", { ...asked, expand: "*" }, signal),
     placeholderData: keepPreviousData,
     enabled: asked.entity !== "",
     retry: false,
@@ -80,13 +48,13 @@ export const useResult = (asked: Asked) =>
 export const useSavedReports = () =>
   useQuery({
     queryKey: saved,
-    queryFn: async ({ signal }) => (await get<{ items: Saved[] }>("reports/saved", {}, signal)).items,
+    queryFn: async ({ signal }) => (await get("reports/saved", {}, signal)).items,
   });
 
 export const useDashboards = () =>
   useQuery({
     queryKey: ["list", "dashboard", "all"],
-    queryFn: async ({ signal }) => (await get<{ items: Dashboard[] }>("dashboards", {}, signal)).items,
+    queryFn: async ({ signal }) => (await get("dashboards", {}, signal)).items,
   });
 
 const ofDashboard = (id: string) => ["list", "dashboard_card", id];
@@ -99,7 +67,7 @@ const onDashboard = (entity: string, read?: Reflected<{ cards: Card[] }>) =>
 export const useDashboard = (id: string) =>
   useQuery({
     queryKey: ofDashboard(id),
-    queryFn: ({ signal }) => reflected<Dashboard & { cards: Card[] }>(`dashboards/${id}`, {}, signal),
+    queryFn: ({ signal }) => reflected(`dashboards/${id}`, {}, signal),
     meta: { shows: onDashboard },
     enabled: id !== "",
   });
@@ -218,7 +186,7 @@ const schedulesOf = (of: Mailed) => ["list", "report_schedule", of.id];
 export const useMails = () =>
   useQuery({
     queryKey: ["mails"],
-    queryFn: ({ signal }) => get<{ mail: boolean; node: number }>("reports/mail", {}, signal),
+    queryFn: ({ signal }) => get("reports/mail", {}, signal),
   });
 
 export const useSchedules = (of: Mailed, by: string) =>

@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
 import { all } from "./people";
-import type { Item } from "./types";
+import type { Api, Item } from "./types";
 
 export const levels = ["none", "own", "team", "territory", "all"] as const;
 export type Level = (typeof levels)[number];
@@ -45,25 +45,13 @@ export const useRights = () =>
 export const rolesIn = (rights: Right[]): string[] => [...new Set(rights.map((r) => r.role))];
 
 // A Reason says why somebody may, or may not, do something with a record.
-export interface Reason {
-  action: Action;
-  may: boolean;
-  level: Level;
-  roles: string[];
-  why: "all" | "territory" | "team" | "own" | "shared" | "beyond" | "none";
-}
+export type Reason = Api["AccessReason"];
 
-export interface Explanation {
-  roles: string[];
-  open?: boolean;
-  reasons: Reason[];
-  hidden: string[];
-  fixed: string[];
-}
+export type Explanation = Api["AccessExplanation"];
 
 export const useExplanation = (user: string, entity: string, record: string) =>
   useQuery({
     queryKey: ["list", "right", "why", user, entity, record],
-    queryFn: ({ signal }) => get<Explanation>(`user/${user}/rights`, { entity, record }, signal),
+    queryFn: ({ signal }) => get(`user/${user}/rights`, { entity, record }, signal),
     enabled: user !== "" && record !== "",
   });

@@ -6,7 +6,7 @@ import type { Item } from "./types";
 
 // tryOut asks the node what an edit would make of the records that it changes, totals and all. Nothing is kept.
 export const tryOut = async (ops: Op[], signal?: AbortSignal): Promise<Item[]> =>
-  (await ask<{ records: Item[] }>("POST", "mutations/try", { body: { ops }, signal })).records;
+  (await ask("POST", "mutations/try", { body: { ops }, signal })).records;
 
 // useTrial tries an edit out while it is typed, and has the last answer until there is a newer one.
 export function useTrial(ops: Op[] | undefined) {

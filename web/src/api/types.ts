@@ -1,87 +1,11 @@
-// The shapes of the node's API, as /openapi.json describes them.
+// The shapes of the node's API. `npm run types` generates schema.d.ts from docs/openapi.json.
+import type { components } from "./schema";
 
-export type Kind =
-  | "text"
-  | "integer"
-  | "decimal"
-  | "bool"
-  | "date"
-  | "instant"
-  | "choice"
-  | "choices"
-  | "link"
-  | "phone"
-  | "url"
-  | "email"
-  | "address"
-  | "sealed";
+// Api has the types of the OpenAPI document by name.
+export type Api = { [Name in keyof components["schemas"]]: WithItems<components["schemas"][Name]> };
 
-export interface Option {
-  value: string;
-  label?: string;
-  color?: string;
-}
-
-export interface Field {
-  id: number;
-  name: string;
-  label: string;
-  kind: Kind;
-  required?: boolean;
-  unique?: boolean;
-  immutable?: boolean;
-  read_only?: boolean;
-  indexed?: boolean;
-  search?: boolean; // its words are found by a search
-  retired?: boolean;
-  money?: boolean;
-  scale?: number;
-  max?: number; // characters
-  target?: string; // entity of a link
-  policy?: string; // "counter": edits add up
-  options?: Option[];
-  moves?: [string, string][]; // from which option to which other
-  default?: unknown;
-  series?: string; // its numbers are given by the node
-  format?: "iban";
-  aliases?: string[]; // other headers that an import knows
-}
-
-export interface Entity {
-  id: number;
-  name: string;
-  label: string;
-  plural: string;
-  home: "root" | "shared" | "headoffice";
-  parent?: string;
-  owned?: boolean; // a part of its parent, as a line of an order
-  system?: boolean;
-  title: string[]; // fields that name a record
-  retired?: boolean;
-  translations?: Record<string, Record<string, string>>; // of its labels: by language and label
-  shown: { list: string[]; page: { label: string; fields: string[] }[]; hidden?: string[] };
-  fields: Field[];
-}
-
-export interface Schema {
-  version: number;
-  entities: Entity[];
-}
-
-export interface Money {
-  amount: string;
-  currency: string;
-}
-
-export interface Address {
-  street?: string;
-  city?: string;
-  state?: string;
-  postal_code?: string;
-  country?: string;
-}
-
-// An Item is a record. Other keys are its fields; one that is missing is empty.
+// An Item is a record. Other keys are its fields; one that is missing is empty. The fields depend on the
+// live schema, so the document says less about a record than this.
 export interface Item {
   id: string;
   entity: string;
@@ -93,25 +17,19 @@ export interface Item {
   [field: string]: unknown;
 }
 
-export interface Page {
-  items: Item[];
-  next?: string;
-  count?: number;
-}
+// WithItems is a type of the document with Item in place of each generic record.
+export type WithItems<T> = T extends object
+  ? [T, string] extends [{ id: string }, keyof T]
+    ? Item
+    : { [K in keyof T]: WithItems<T[K]> }
+  : T;
 
-// A Status is how the node that serves this page is.
-export interface Status {
-  role: "master" | "replica";
-  node: number;
-  site: string;
-  city?: string;
-  version: string;
-  ready: boolean;
-  trouble?: string;
-  as_of?: string;
-  lag_seconds?: number;
-  connected?: boolean;
-  rtt_ms?: number;
-  outbox?: { entries: number; bytes: number; oldest?: string };
-  lease?: { state: string; left_seconds: number };
-}
+export type Schema = Api["SchemaText"];
+export type Entity = Api["EntityText"];
+export type Field = Api["FieldText"];
+export type Kind = Field["kind"];
+export type Option = Api["CrmOption"];
+export type Money = Api["Money"];
+export type Address = Api["CrmPostalAddress"];
+export type Page = Api["Page"];
+export type Status = Api["Status"];

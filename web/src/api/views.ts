@@ -1,33 +1,24 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { ask, get } from "./client";
 import { queries } from "./hooks";
+import type { Api } from "./types";
 
 // A View is a saved view: a list of an entity as somebody wants to see it again.
-export interface View {
-  id: string;
-  name: string;
-  entity: string;
-  filter?: string;
-  fields?: string;
-  sort?: string;
-  group?: string;
-  shared?: boolean;
-  by?: string;
-}
+export type View = Api["View"];
 
 const key = ["list", "saved_view", "views"];
 
 export const useViews = () =>
   useQuery({
     queryKey: key,
-    queryFn: async ({ signal }) => (await get<{ items: View[] | null }>("views", {}, signal)).items ?? [],
+    queryFn: async ({ signal }) => (await get("views", {}, signal)).items ?? [],
   });
 
 const again = () => queries.invalidateQueries({ queryKey: key });
 
 export const useSaveView = () =>
   useMutation({
-    mutationFn: (view: Omit<View, "id" | "by">) => ask<{ record: { id: string } }>("POST", "views", { body: view }),
+    mutationFn: (view: Omit<View, "id" | "by">) => ask("POST", "views", { body: view }),
     onSuccess: again,
   });
 

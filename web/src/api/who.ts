@@ -1,21 +1,18 @@
 import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
 import { queries } from "./hooks";
+import type { Api } from "./types";
 
 // A Power is a part of an administrator's work: to change who may do what, to read who has seen what, to
 // approve emergencies, and to erase persons.
-export type Power = "administer" | "audit" | "approve" | "erase";
+export type Power = NonNullable<Session["may"]>[number];
 
 // A Session is who is signed in.
-export interface Session {
-  actor: string; // e-mail address
-  may?: Power[];
-  owes?: "set_up" | "confirm"; // a second proof that his role asks for
-}
+export type Session = Api["SessionText"];
 
 export const sessionQuery = {
   queryKey: ["session"],
-  queryFn: () => get<Session>("session"),
+  queryFn: () => get("session"),
   staleTime: Number.POSITIVE_INFINITY,
 };
 

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { ask, changed, type Fault, type Item, type Items, listing, plain, useAsk } from "./ask";
+import { ask, changed, type Fault, listing, plain, useAsk } from "./ask";
 import { useKept } from "./kept";
 import { Named } from "./Orders";
 import { List, One } from "./parts";
@@ -42,10 +42,10 @@ function NewCase({ me }: { me: Me }) {
     setFault(undefined);
     try {
       const asked = { subject, description: text, contact: me.id, order };
-      const { record } = await ask<{ record: Item }>("POST", "case", asked);
+      const { record } = await ask("POST", "case", asked);
       setSubject("");
       setText("");
-      go(`help/${record.id}`);
+      go(record ? `help/${record.id}` : "help");
     } catch (error) {
       setFault(error as Fault);
       setBusy(false);
@@ -88,7 +88,7 @@ function NewCase({ me }: { me: Me }) {
 const over = ["closed", "rejected", "duplicate"];
 
 function Case({ me, id }: { me: Me; id: string }) {
-  const said = useAsk<Items>(listing("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 })).data;
+  const said = useAsk(listing("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 })).data;
   const [text, setText] = useKept(`answer.${id}`);
   const [busy, setBusy] = useState(false);
   const [fault, setFault] = useState<Fault>();

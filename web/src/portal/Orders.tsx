@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Text, Title } from "@mantine/core";
-import { type Items, listing, useAsk } from "./ask";
+import { listing, useAsk } from "./ask";
 import { Facts, Lines, List, One } from "./parts";
 import { leads } from "./place";
 import { Stars } from "./Stars";
@@ -35,7 +35,7 @@ export function Named({ name, more }: { name: string; more: string }) {
 }
 
 function Order({ me, id }: { me: Me; id: string }) {
-  const parcels = useAsk<Items>(listing("shipment", { filter: `order=="${id}"`, sort: "shipped_date" })).data?.items;
+  const parcels = useAsk(listing("shipment", { filter: `order=="${id}"`, sort: "shipped_date" })).data?.items;
   return (
     <One path={`order/${id}`} back={["orders", i18n.t("All orders")]}>
       {(order) => (

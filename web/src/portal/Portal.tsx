@@ -68,7 +68,7 @@ function Known({ about }: { about: About }) {
   const [fault, setFault] = useState<Fault>();
   useEffect(() => {
     onEnd(() => setMe(null));
-    ask<Me>("GET", "session").then(setMe, (f: Fault) => (f.status === 401 ? setMe(null) : setFault(f)));
+    ask("GET", "session").then(setMe, (f: Fault) => (f.status === 401 ? setMe(null) : setFault(f)));
   }, []);
   const leave = async () => {
     setFault(undefined);

@@ -26,7 +26,7 @@ export function SignIn({ about, onIn }: { about: About; onIn: (me: Me) => void }
     run(async () => {
       window.history.replaceState(null, "", window.location.pathname);
       setLink(null);
-      onIn(await ask<Me>("POST", "session", proof));
+      onIn(await ask("POST", "session", proof));
     });
   const submit = (event: FormEvent) => {
     event.preventDefault();

@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Stack, Text, Textarea } from "@mantine/core";
 import { useRef, useState } from "react";
-import { ask, changed, type Fault, type Items, listing, plain, useAsk } from "./ask";
+import { ask, changed, type Fault, listing, plain, useAsk } from "./ask";
 import type { Me } from "./who";
 
 // Stars asks how satisfied a customer is with an order or a case, once.
 export function Stars({ me, about, id }: { me: Me; about: "order" | "case"; id: string }) {
-  const given = useAsk<Items>(listing("feedback", { filter: `${about}=="${id}"`, limit: 1 })).data?.items;
+  const given = useAsk(listing("feedback", { filter: `${about}=="${id}"`, limit: 1 })).data?.items;
   const [score, setScore] = useState(0);
   const [comment, setComment] = useState("");
   const [busy, setBusy] = useState(false);

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import { useEffect, useState, useSyncExternalStore } from "react";
 import { gap, listen } from "../api/changes";
 import { attempt } from "../api/idempotency";
+import type { Method, Result } from "../api/routes";
 
 // A Fault is what the node says when it does not do something.
 export class Fault extends Error {
@@ -15,15 +16,7 @@ export class Fault extends Error {
   }
 }
 
-export interface Item {
-  id: string;
-  [field: string]: unknown;
-}
-
-export interface Items {
-  items: Item[];
-  next?: string;
-}
+export type { Item } from "../api/types";
 
 let turn = 0; // rises when something has changed
 const listeners = new Set<() => void>();
@@ -46,7 +39,13 @@ export function onEnd(then: () => void) {
   ended = then;
 }
 
-export async function ask<T>(method: string, path: string, body?: unknown): Promise<T> {
+type Answer<M extends Method, Path extends string> = Result<M, Path, "/portal/api/v1/">;
+
+export async function ask<M extends Method, Path extends string>(
+  method: M,
+  path: Path,
+  body?: unknown,
+): Promise<Answer<M, Path>> {
   const sent = attempt(method, path, body);
   let answer: Response;
   let text: string;
@@ -62,20 +61,20 @@ export async function ask<T>(method: string, path: string, body?: unknown): Prom
   }
   sent.answered(answer.status, answer.headers);
   if (method === "GET") gap.read(answer.headers);
-  if (answer.ok) return (text ? JSON.parse(text) : undefined) as T;
+  if (answer.ok) return (text ? JSON.parse(text) : undefined) as Answer<M, Path>;
   const said = text.startsWith("{") ? JSON.parse(text) : {};
   if (answer.status === 401 && path !== "session") ended();
   throw new Fault(answer.status, said.code ?? "internal", said.detail ?? "", said.item);
 }
 
 // useAsk asks for something, and again when it has changed. What was shown stays until the new is there.
-export function useAsk<T>(path: string): { data?: T; fault?: Fault } {
+export function useAsk<Path extends string>(path: Path): { data?: Answer<"GET", Path>; fault?: Fault } {
   const now = useSyncExternalStore(subscribe, () => turn);
-  const [got, set] = useState<{ of: string; data?: T; fault?: Fault }>({ of: path });
+  const [got, set] = useState<{ of: string; data?: Answer<"GET", Path>; fault?: Fault }>({ of: path });
   // biome-ignore lint/correctness/useExhaustiveDependencies: the turn is why it is asked again
   useEffect(() => {
     let wanted = true;
-    ask<T>("GET", path).then(
+    ask("GET", path).then(
       (data) => wanted && set({ of: path, data }),
       (fault: Fault) => wanted && set((old) => (old.of === path ? { ...old, fault } : { of: path, fault })),
     );
@@ -87,7 +86,7 @@ export function useAsk<T>(path: string): { data?: T; fault?: Fault } {
 }
 
 // listing is the path of the records of an entity for which the filter holds.
-export const listing = (entity: string, more: Record<string, string | number>) =>
+export const listing = (entity: string, more: Record<string, string | number>): `${string}?${string}` =>
   `${entity}?${new URLSearchParams(Object.entries(more).map(([k, v]) => [k, `${v}`]))}`;
 
 // follow tells of changes until it is called off.

@@ -8,7 +8,7 @@ import { Portal } from "./Portal";
 import type { About } from "./who";
 
 const [about] = await Promise.all([
-  ask<About>("GET", "about").catch((): About => ({ company: "", mail: false })),
+  ask("GET", "about").catch((): About => ({ company: "", mail: false })),
   activate(preferred()),
 ]);
 createRoot(document.getElementById("root") as HTMLElement).render(<Portal about={about} />);

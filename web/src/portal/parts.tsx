@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Alert, Anchor, Button, Stack, Table, Text, Title } from "@mantine/core";
 import { type ReactNode, useState } from "react";
-import { type Item, type Items, listing, plain, useAsk } from "./ask";
+import { type Item, listing, plain, useAsk } from "./ask";
 import { leads } from "./place";
 import { money, moneyOf, number } from "./texts";
 
@@ -21,7 +21,7 @@ interface Listed {
 // List shows records as links to their pages.
 export function List({ entity, query, title, none, place, row }: Listed) {
   const [limit, setLimit] = useState(step);
-  const { data, fault } = useAsk<Items>(listing(entity, { ...query, limit }));
+  const { data, fault } = useAsk(listing(entity, { ...query, limit }));
   return (
     <Stack gap="xs" mt="lg">
       <Title order={1} size="h2">
@@ -61,11 +61,11 @@ export function One({
   back,
   children,
 }: {
-  path: string;
+  path: `${string}/${string}`; // entity and id
   back: [string, string];
   children: (item: Item) => ReactNode;
 }) {
-  const { data, fault } = useAsk<Item>(path);
+  const { data, fault } = useAsk(path);
   return (
     <Stack mt="lg">
       <Anchor {...leads(back[0])} underline="always" className="unprinted" w="fit-content">
@@ -104,7 +104,7 @@ export function Facts({ of }: { of: [label: string, value: string][] }) {
 // Lines are the positions of a document, and its sums.
 export function Lines({ entity, document }: { entity: string; document: Item }) {
   const query = { filter: `${entity}=="${document.id}"`, sort: "line_number", limit: most, expand: "product" };
-  const { data } = useAsk<Items>(listing(`${entity}_line`, query));
+  const { data } = useAsk(listing(`${entity}_line`, query));
   if (!data) return null;
   const sums: [string, unknown][] = [
     [i18n.t("Freight"), document.freight],

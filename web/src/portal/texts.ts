@@ -1,4 +1,5 @@
 import { i18n } from "@lingui/core";
+import type { Api } from "../api/types";
 
 interface Money {
   amount: string;
@@ -34,13 +35,7 @@ export const minute = (value: unknown): string =>
     ? new Intl.DateTimeFormat(i18n.locale, { dateStyle: "medium", timeStyle: "short" }).format(new Date(value))
     : "";
 
-export interface Address {
-  street?: string;
-  city?: string;
-  state?: string;
-  postal_code?: string;
-  country?: string;
-}
+export type Address = Api["CrmPostalAddress"];
 
 export const lines = (value: unknown): string => {
   const a = (value ?? {}) as Address;

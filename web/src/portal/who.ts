@@ -1,10 +1,5 @@
-export interface About {
-  company: string;
-  colour?: string;
-  mail: boolean;
-}
+import type { Api } from "../api/types";
 
-export interface Me {
-  id: string;
-  name: string;
-}
+export type About = Api["About"];
+
+export type Me = Api["CustomerText"];

@@ -6,7 +6,7 @@ import { useEffect } from "react";
 import { get, Problem } from "../api/client";
 import { guestOf } from "../api/guest";
 import { queries, useStatus } from "../api/hooks";
-import { type Directory, elsewhere } from "./elsewhere";
+import { elsewhere } from "./elsewhere";
 import classes from "./shell.module.css";
 
 // Away says quietly that the node does not answer or serve, and where to go on. What was asked of it goes
@@ -15,7 +15,7 @@ export function Away() {
   const { error } = useStatus();
   const { data: known } = useQuery({
     queryKey: ["discovery"],
-    queryFn: ({ signal }) => get<Directory>("discovery", { role: "application", site: guestOf }, signal),
+    queryFn: ({ signal }) => get("discovery", { role: "application", site: guestOf }, signal),
     refetchInterval: 10_000,
     retry: false,
   });

@@ -17,12 +17,8 @@ export const useAttention = () =>
   useQuery({
     queryKey: ["list", "attention", "open"],
     queryFn: ({ signal }) =>
-      get<{ rows: number[][] }>(
-        "reports",
-        { entity: "attention", measure: "count", filter: 'status == "open"' },
-        signal,
-      ),
-    select: (report) => report.rows[0]?.[0] ?? 0,
+      get("reports", { entity: "attention", measure: "count", filter: 'status == "open"' }, signal),
+    select: (report) => Number(report.rows[0]?.[0] ?? 0),
   });
 
 // Navigation leads to each entity, where the work is that it is for.

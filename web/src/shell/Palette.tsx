@@ -7,6 +7,7 @@ import { useNavigate } from "@tanstack/react-router";
 import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { get } from "../api/client";
 import { useSchema } from "../api/hooks";
+import type { Api } from "../api/types";
 import { type Power, useSession } from "../api/who";
 import { activate, type Language, languages } from "../locales";
 import { duties } from "../ui/administration";
@@ -20,11 +21,7 @@ import { visits } from "./recent";
 import type { Screen } from "./screens";
 import { signOut } from "./UserMenu";
 
-interface Found {
-  id: string;
-  entity: string;
-  title: string;
-}
+type Found = Omit<Api["Hit"], "token">;
 
 interface Choice {
   id: string;
@@ -162,7 +159,7 @@ function useRecords(words: string): { choices: Choice[]; busy: boolean; trouble:
   const { data: session } = useSession();
   const search = useQuery({
     queryKey: ["search", words],
-    queryFn: ({ signal }) => get<{ items: Found[] }>("search", { q: words, limit: 8 }, signal),
+    queryFn: ({ signal }) => get("search", { q: words, limit: 8 }, signal),
     enabled: words.length > 1,
     placeholderData: keepPreviousData,
     staleTime: 10_000,

@@ -45,7 +45,7 @@ function ProofForm({ ended, onProven }: { ended: boolean; onProven: () => void }
     setBusy(true);
     setError("");
     try {
-      accept(await ask<Session>("POST", ended ? "session" : "session/confirm", { body: await proof() }));
+      accept(await ask("POST", ended ? "session" : "session/confirm", { body: await proof() }));
     } catch (e) {
       if (e instanceof Problem && e.code === "second_factor_required" && code === undefined) setCode("");
       else setError(wrong(e));
@@ -59,7 +59,7 @@ function ProofForm({ ended, onProven }: { ended: boolean; onProven: () => void }
     show(async () => ({ email, password, ...(code ? { code } : {}) }));
   };
   useWindowEvent("focus", () => {
-    if (ended) get<Session>("session").then(accept, () => {});
+    if (ended) get("session").then(accept, () => {});
   });
 
   return (

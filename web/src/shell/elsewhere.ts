@@ -1,16 +1,9 @@
-export interface Endpoint {
-  node: number;
-  site: string;
-  url?: string;
-}
+import type { Api } from "../api/types";
+
+export type Endpoint = Api["DiscoveryEndpoint"];
 
 // A Directory is what the discovery service answers: the nodes for this person, the best first.
-export interface Directory {
-  node: number; // that answers
-  site: string;
-  refuses?: string;
-  nodes: Endpoint[];
-}
+export type Directory = Pick<Api["Directory"], "node" | "site" | "refuses" | "nodes">;
 
 // elsewhere returns the node to go on at: the best other one if this one is away, else one that is better.
 export function elsewhere(known: Directory | undefined, away: boolean): Endpoint | undefined {

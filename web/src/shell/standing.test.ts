@@ -10,6 +10,11 @@ const branch: Status = {
   node: 4,
   site: "sydney",
   version: "1",
+  cluster: "test",
+  head: 1,
+  seq: 0,
+  sealing: true,
+  lag_seconds: 0,
   ready: true,
   connected: true,
   outbox: { entries: 0, bytes: 0 },
@@ -31,7 +36,7 @@ test("a branch that is cut off says how long it may go on", () => {
 });
 
 test("a branch whose lease is over says that it takes no edits", () => {
-  const over = standing({ ...branch, connected: false, lease: { state: "over", left_seconds: -5 } });
+  const over = standing({ ...branch, connected: false, lease: { state: "read_only", left_seconds: -5 } });
   expect(over.sentences.at(-1)).toContain("takes no edits");
 });
 

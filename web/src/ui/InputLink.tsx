@@ -5,13 +5,10 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { get, page } from "../api/client";
 import { useEntity } from "../api/hooks";
-import type { Entity, Item } from "../api/types";
+import type { Api, Entity } from "../api/types";
 import { titleOf } from "./title";
 
-interface Reference {
-  id: string;
-  title: string;
-}
+type Reference = Api["Titled"];
 
 interface Props {
   label?: string;
@@ -30,8 +27,7 @@ async function find(entity: Entity, text: string, signal: AbortSignal): Promise<
     const first = await page(entity.name, { limit: 20, fields: entity.title.join(",") }, signal);
     return first.items.map((item) => ({ id: item.id, title: titleOf(entity, item) }));
   }
-  return (await get<{ items: (Item & Reference)[] }>("search", { q: text, entity: entity.name, limit: 20 }, signal))
-    .items;
+  return (await get("search", { q: text, entity: entity.name, limit: 20 }, signal)).items;
 }
 
 // InputLink finds the record to link to while its name is typed.

@@ -23,7 +23,7 @@ test("stock labels are translated, those of the company stay", () => {
     messages: { "label/Order": ["Commande"], "label/Orders": ["Commandes"], "choice/Open": ["Ouvert"] },
   });
   const [order, machine] = spoken(schema).entities;
-  expect([order?.label, order?.plural, order?.shown.page[0]?.label]).toEqual(["Commande", "Commandes", "Commande"]);
+  expect([order?.label, order?.plural, order?.shown.page?.[0]?.label]).toEqual(["Commande", "Commandes", "Commande"]);
   expect(order?.fields.map((f) => [f.label, choiceOf(f, "open")])).toEqual([["Status", "Ouvert"]]);
   expect(machine?.label).toBe("Machine");
 });

@@ -19,7 +19,7 @@ function entity(e: Entity): Entity {
     ...e,
     label: label(e.label),
     plural: label(e.plural),
-    shown: { ...e.shown, page: e.shown.page.map((s) => ({ ...s, label: label(s.label) })) },
+    shown: { ...e.shown, page: e.shown.page?.map((s) => ({ ...s, label: label(s.label) })) },
     fields: e.fields.map((f) => ({
       ...f,
       label: label(f.label),

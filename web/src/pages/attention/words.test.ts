@@ -7,6 +7,8 @@ import { sentence } from "./words";
 const account = { name: "account", fields: [{ name: "phone", label: "Phone" }] } as unknown as Entity;
 const conflict: Attention = {
   id: "1",
+  token: "1-1",
+  status: "open",
   kind: "conflict",
   code: "conflict",
   created_at: "2026-01-02T03:04:05Z",

@@ -5,15 +5,9 @@ import { useState } from "react";
 import { get } from "../../api/client";
 import { queries } from "../../api/hooks";
 import { restore, usePeople } from "../../api/records";
+import type { Api } from "../../api/types";
 
-interface Deleted {
-  id: string;
-  title: string;
-  deleted_at: string;
-  deleted_by: string;
-  until: string;
-  merged_into?: string;
-}
+type Deleted = Api["Deleted"];
 
 const day = (at: string) => new Date(at).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
 
@@ -27,8 +21,7 @@ export function Bin({ entity, onClose }: { entity: string; onClose: () => void }
   };
   const bin = useInfiniteQuery({
     queryKey: ["list", entity, "bin"],
-    queryFn: ({ pageParam: cursor, signal }) =>
-      get<{ items: Deleted[]; next?: string }>("bin", { entity, cursor, limit: 50 }, signal),
+    queryFn: ({ pageParam: cursor, signal }) => get("bin", { entity, cursor, limit: 50 }, signal),
     initialPageParam: "",
     getNextPageParam: (last) => last.next,
   });

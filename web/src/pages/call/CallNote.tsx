@@ -4,15 +4,12 @@ import { useMutation } from "@tanstack/react-query";
 import { useRef, useState } from "react";
 import { queries, useEntity } from "../../api/hooks";
 import { mutate, newID, type Op } from "../../api/records";
+import type { Api } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { localMinute } from "../../ui/entry";
 import { Input } from "../../ui/Input";
 
-export interface Caller {
-  id: string;
-  entity: "account" | "contact" | "lead";
-  title: string;
-}
+export type Caller = Api["Hit"];
 
 const field = (name: string) => ({ id: 0, name, label: "", kind: "text" }) as const;
 

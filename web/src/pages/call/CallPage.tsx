@@ -10,18 +10,14 @@ import { type Caller, CallNote } from "./CallNote";
 import css from "./call.module.css";
 import { numberIn } from "./number";
 
-const rank = { contact: 0, account: 1, lead: 2 };
+const rank = (caller: Caller) => ["contact", "account", "lead"].indexOf(caller.entity);
 
 const useCallers = (number: string) =>
   useQuery({
     queryKey: ["list", "contact", "calls", number],
     queryFn: async ({ signal }) => {
-      const found = await get<{ items: Caller[] }>(
-        "search",
-        { q: number, entity: "contact,account,lead", limit: 10 },
-        signal,
-      );
-      return found.items.sort((a, b) => rank[a.entity] - rank[b.entity]);
+      const found = await get("search", { q: number, entity: "contact,account,lead", limit: 10 }, signal);
+      return found.items.sort((a, b) => rank(a) - rank(b));
     },
     enabled: number.replace(/\D/g, "").length > 2,
   });

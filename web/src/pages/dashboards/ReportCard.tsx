@@ -65,7 +65,7 @@ export function ReportCard({ cards, at, edits, onArrange }: Props) {
       </Group>
       {card.result ? (
         <Deferred fallback={<Skeleton height={card.report.shown === "number" ? 48 : 260} />}>
-          <ReportView asked={card.report} shown={card.report.shown} result={card.result} name={name} />
+          <ReportView asked={card.report} shown={card.report.shown ?? "table"} result={card.result} name={name} />
         </Deferred>
       ) : (
         <Text size="sm" c="dimmed">

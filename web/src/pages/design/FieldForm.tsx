@@ -47,7 +47,9 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
   const [want, setWant] = useState<Partial<Field>>(field ?? { kind: "text" });
   const [typedName, setName] = useState<string>();
   const [choices, setChoices] = useState(() => choicesOf(field));
-  const [steps, setSteps] = useState<Step[] | undefined>(field?.moves?.length ? field.moves : undefined);
+  const [steps, setSteps] = useState<Step[] | undefined>(
+    field?.moves?.length ? field.moves.map(([from = "", to = ""]) => [from, to]) : undefined,
+  );
   const [more, setMore] = useState(false);
   const kind = want.kind ?? "text";
   const name = field?.name ?? typedName ?? nameOf(want.label ?? "");

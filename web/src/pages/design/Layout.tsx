@@ -18,10 +18,10 @@ export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken:
   const labels = new Map(spoken.fields.map((f) => [f.name, f.label]));
   const usable = entity.fields.filter((f) => !f.retired).map((f) => f.name);
   const [page, setPage] = useState<Part[]>(() => [
-    ...entity.shown.page.map((s, i) => ({ key: `section ${i}`, label: s.label, names: s.fields })),
+    ...(entity.shown.page ?? []).map((s, i) => ({ key: `section ${i}`, label: s.label, names: s.fields ?? [] })),
     { key: hidden, label: i18n.t("Not shown"), names: entity.shown.hidden ?? [] },
   ]);
-  const columns = entity.shown.list.filter((name) => labels.has(name));
+  const columns = (entity.shown.list ?? []).filter((name) => labels.has(name));
   const [list, setList] = useState<Part[]>(() => [
     { key: "list", label: i18n.t("Shown in lists"), names: columns },
     { key: hidden, label: i18n.t("Not shown"), names: usable.filter((n) => !columns.includes(n)) },

@@ -16,7 +16,7 @@ export function Translations({ entity, changeable }: { entity: Entity; changeabl
   const own = entity.fields.filter((f) => entity.id >= firstOwn || f.id >= firstOwn);
   const texts = [
     ...(entity.id >= firstOwn ? [label, plural] : []),
-    ...(entity.shown.page.length > 1 ? entity.shown.page.map((s) => s.label) : []),
+    ...(entity.shown.page && entity.shown.page.length > 1 ? entity.shown.page.map((s) => s.label) : []),
     ...own.flatMap((f) => [f.label, ...(f.options ?? []).map((o) => o.label ?? o.value)]),
   ];
   const set = (language: string, text: string, said: string) => {

@@ -19,6 +19,7 @@ export function kindLabel(kind: Kind): string {
     email: i18n.t("E-mail address"),
     address: i18n.t("Address"),
     sealed: i18n.t("Secret number"),
+    file: i18n.t("File"),
   };
   return labels[kind];
 }

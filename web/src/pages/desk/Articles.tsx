@@ -3,7 +3,6 @@ import { Button, Group, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { get } from "../../api/client";
-import type { Item } from "../../api/types";
 import { useArticles } from "./cases";
 
 // Articles finds an answer that was written before, and puts it into the text.
@@ -13,7 +12,7 @@ export function Articles({ onInsert }: { onInsert: (body: string) => void }) {
   const [asked] = useDebouncedValue(words.trim(), 150);
   const found = useArticles(asked, open);
   const insert = async (id: string) => {
-    const article = await get<Item>(`article/${id}`, { fields: "body" }).catch(() => undefined);
+    const article = await get(`article/${id}`, { fields: "body" }).catch(() => undefined);
     if (article?.body) onInsert(String(article.body));
     setWords("");
     setOpen(false);

@@ -1,12 +1,9 @@
 import { useQuery } from "@tanstack/react-query";
 import { get, page } from "../../api/client";
-import type { Item } from "../../api/types";
+import type { Api, Item } from "../../api/types";
 import { useSession } from "../../api/who";
 
-export interface Named {
-  id: string;
-  title: string;
-}
+export type Named = Api["Titled"];
 
 // An Open is a case that is not closed, with what is due of it next.
 export interface Open extends Item {
@@ -69,9 +66,7 @@ export const useArticles = (words: string, on: boolean) =>
   useQuery({
     queryKey: ["list", "article", "insert", words],
     queryFn: async ({ signal }) => {
-      if (words)
-        return (await get<{ items: (Item & Named)[] }>("search", { q: words, entity: "article", limit: 8 }, signal))
-          .items;
+      if (words) return (await get("search", { q: words, entity: "article", limit: 8 }, signal)).items;
       const answer = await page("article", { filter: 'status == "published"', fields: "title", limit: 8 }, signal);
       return answer.items.map((item): Named => ({ id: item.id, title: String(item.title) }));
     },

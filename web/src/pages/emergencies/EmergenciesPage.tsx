@@ -114,20 +114,12 @@ function Emergency({ item }: { item: Item }) {
   );
 }
 
-interface Seen {
-  actor: string;
-  shown: number;
-  exported?: number;
-  usual?: number;
-  state: "nothing" | "alert" | "step_up" | "block";
-}
-
 // Watched shows who has seen many records in this hour, and lets somebody go on who is held up.
 function Watched() {
   const nameOf = usePeople();
   const watched = useQuery({
     queryKey: ["insider"],
-    queryFn: async ({ signal }) => (await get<{ items: Seen[] }>("insider", {}, signal)).items,
+    queryFn: async ({ signal }) => (await get("insider", {}, signal)).items,
     refetchInterval: 30_000,
   });
   const lift = useMutation({

@@ -6,20 +6,13 @@ import { get } from "../../api/client";
 import { type Change, type Moment, type Plan, planOf, type Stand, standsOf } from "./plan";
 import { coasts, height, placed, width } from "./world";
 
-interface Rollout {
-  plan: Plan | null;
-  done: number;
-  steps: number;
-  reason?: string; // what the next step waits for, or who ended it
-}
-
 // Placement shows where nodes stand before and after a plan, and what that gains and costs.
 export function Placement() {
   const [opened, setOpened] = useState<{ name: string; plan?: Plan }>();
   const open = async (file: File | null) => file && setOpened({ name: file.name, plan: planOf(await file.text()) });
   const { data: applied } = useQuery({
     queryKey: ["list", "node", "placement"], // it is kept in the record of a node
-    queryFn: ({ signal }) => get<Rollout>("placement", {}, signal),
+    queryFn: ({ signal }) => get("placement", {}, signal),
   });
   const plan = opened ? opened.plan : applied?.plan;
   return (
@@ -70,7 +63,7 @@ function Comparison({ plan }: { plan: Plan }) {
   ];
   const figures = [
     row(i18n.t("Cost a month"), plan.cost, plan.currency ?? ""),
-    ...plan.roles.flatMap(({ name: role, mean_ms, p95_ms, within }) => [
+    ...(plan.roles ?? []).flatMap(({ name: role, mean_ms, p95_ms, within }) => [
       row(i18n.t("{role}: mean round trip", { role }), mean_ms, "ms"),
       row(i18n.t("{role}: 95th percentile", { role }), p95_ms, "ms"),
       row(i18n.t("{role}: requests within the target", { role }), within, "%"),

@@ -1,20 +1,10 @@
-// A Plan is a file of `tradepost placement plan`, as far as it is shown.
-export interface Plan {
-  format_version: number;
-  currency?: string;
-  sites: { name: string; city?: string; now: string[] | null; next: string[] | null }[];
-  masters?: string[];
-  roles: { name: string; mean_ms: Change; p95_ms: Change; within: Change }[];
-  cost: Change; // a month
-  gap: number;
-  steps: { action: string; site?: string }[] | null;
-}
+import type { Api } from "../../api/types";
+
+// A Plan is a file of `tradepost placement plan`.
+export type Plan = Api["PlanfilePlan"];
 
 // Before is null where nothing stands, or not everybody is served.
-export interface Change {
-  before: number | null;
-  after: number;
-}
+export type Change = Api["PlanfileChange"];
 
 export type Moment = keyof Change;
 
@@ -26,7 +16,7 @@ export interface Stand extends Record<Moment, string[]> {
 
 export function standsOf(plan: Plan): Stand[] {
   const does = (action: string, site: string) => plan.steps?.some((s) => s.action === action && s.site === site);
-  return plan.sites.map(({ name, city = name, now, next }) => {
+  return (plan.sites ?? []).map(({ name, city = name, now, next }) => {
     const votes = plan.masters?.includes(name);
     const voted = votes ? !does("promote", name) : does("demote", name);
     return {
@@ -42,6 +32,7 @@ export function standsOf(plan: Plan): Stand[] {
 export function planOf(text: string): Plan | undefined {
   try {
     const plan: Plan = JSON.parse(text);
+    if (!plan.roles || !plan.sites) return undefined;
     const figures = [plan.cost, ...plan.roles.flatMap((r) => [r.mean_ms, r.p95_ms, r.within])];
     const named = standsOf(plan).every((s) => typeof s.name === "string" && typeof s.city === "string");
     return plan.format_version > 0 &&

@@ -1,18 +1,10 @@
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { get, page } from "../../api/client";
-import type { Money } from "../../api/types";
+import type { Api, Money } from "../../api/types";
 
 // A Duty is something that is to be done by some time.
-export interface Duty {
-  what: "task" | "reminder" | "answer" | "solve";
-  by: string; // a date of a task, else an instant
-  late: boolean;
-  entity: string;
-  id: string;
-  title: string;
-  account?: string;
-}
+export type Duty = Api["Duty"];
 
 export type Whose = "mine" | "branch";
 
@@ -28,7 +20,7 @@ const of = (actor?: string) => (actor ? `owner.email == ${JSON.stringify(actor)}
 export const useDuties = (actor?: string) =>
   useQuery({
     queryKey: ["list", "activity", "agenda", actor],
-    queryFn: ({ signal }) => get<{ items: Duty[] }>("agenda", { user: actor }, signal),
+    queryFn: ({ signal }) => get("agenda", { user: actor }, signal),
     select: (agenda) => agenda.items,
   });
 
@@ -60,15 +52,18 @@ export const useSteps = (actor?: string) =>
   useQuery({
     queryKey: ["list", "opportunity", "steps", actor],
     queryFn: ({ signal }) =>
-      get<{ rows: [string, string, number, Money | null][] }>(
+      get(
         "reports",
         { entity: "opportunity", group: "stage", measure: "count,sum(amount)", filter: of(actor) },
         signal,
       ),
-    select: (report) => report.rows.map(steps),
+    select: (report) => (report.rows as StageRow[]).map(steps),
   });
 
-const steps = ([stage, currency, count, sum]: [string, string, number, Money | null]): Step => ({
+// The columns of a report follow from its query, so the document cannot give their types.
+type StageRow = [stage: string, currency: string, count: number, sum: Money | null];
+
+const steps = ([stage, currency, count, sum]: StageRow): Step => ({
   stage,
   count,
   sum: sum ?? { amount: "0", currency: currency ?? "" },

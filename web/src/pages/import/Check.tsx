@@ -25,7 +25,7 @@ export function Check({ job, entity, setup, onChange, onBack }: Props) {
   const cells = Object.values(edits);
   const fixes = cells.filter((e) => !e.all).map(({ line, column, cell }) => ({ line, column, cell }));
   const everywhere = cells.filter((e) => e.all).map((e) => ({ header: e.column, cell: e.was, value: e.cell }));
-  const found = job.found ?? { rows: 0, columns: [] };
+  const found = job.found ?? { rows: 0, columns: [], sha256: "" };
   const again = useMutation({
     mutationFn: () => {
       const next = { ...setup, values: [...setup.values, ...everywhere] };

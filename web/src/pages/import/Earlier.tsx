@@ -39,10 +39,10 @@ export function Earlier() {
               <Table.Tr key={job.id}>
                 <Table.Th scope="row">
                   <Anchor renderRoot={(props) => <Link to="/import/$id" params={{ id: String(job.id) }} {...props} />}>
-                    {job.file.name}
+                    {job.file?.name}
                   </Anchor>
                 </Table.Th>
-                <Table.Td>{of(job.spec.entity)}</Table.Td>
+                <Table.Td>{of(job.spec?.entity ?? "")}</Table.Td>
                 <Table.Td>
                   <Standing job={job} />
                 </Table.Td>

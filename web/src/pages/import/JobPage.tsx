@@ -27,7 +27,7 @@ export function JobPage() {
 }
 
 function Steps({ job, schema }: { job: Job; schema: Schema }) {
-  const [draft, setDraft] = useState(() => draftOf(job.id) ?? { entity: job.spec.entity, setup: fresh });
+  const [draft, setDraft] = useState(() => draftOf(job.id) ?? { entity: job.spec?.entity ?? "", setup: fresh });
   const [back, setBack] = useState(false); // to the columns
   const change = (entity: string, setup: Setup) => {
     setDraft({ entity, setup });
@@ -35,7 +35,7 @@ function Steps({ job, schema }: { job: Job; schema: Schema }) {
   };
   const looked = job.dry_run && job.state !== "uploaded";
   const step = job.state === "uploaded" || (looked && back && !isActive(job)) ? 0 : looked ? 1 : 2;
-  const entity = schema.entities.find((e) => e.name === (step === 0 ? draft.entity : job.spec.entity));
+  const entity = schema.entities.find((e) => e.name === (step === 0 ? draft.entity : job.spec?.entity));
   const common = { job, schema, entity, setup: draft.setup, onChange: change };
   const names = [i18n.t("Columns"), i18n.t("Check"), i18n.t("Import")];
   return (
@@ -44,7 +44,7 @@ function Steps({ job, schema }: { job: Job; schema: Schema }) {
         <Anchor size="sm" renderRoot={(props) => <Link to="/import" {...props} />}>
           {i18n.t("All imports")}
         </Anchor>
-        <Title order={1}>{i18n.t("Import of {name}", { name: job.file.name })}</Title>
+        <Title order={1}>{i18n.t("Import of {name}", { name: job.file?.name })}</Title>
         <Group component="ol" gap="lg" p={0} m={0} style={{ listStyle: "none" }}>
           {names.map((name, i) => (
             <Text

@@ -25,7 +25,7 @@ export function Result({ job, entity, setup }: Props) {
     mutationFn: async () => {
       const rows = await fetched(`jobs/${job.id}/failed`);
       const next = await upload(rows, failedName(job), () => {}, new AbortController().signal);
-      keepDraft(next.id, job.spec.entity, setup);
+      keepDraft(next.id, job.spec?.entity ?? "", setup);
       return start(next.id, job.spec, true);
     },
     onSuccess: (next) => navigate({ to: "/import/$id", params: { id: String(next.id) } }),
@@ -93,7 +93,7 @@ export function Result({ job, entity, setup }: Props) {
   );
 }
 
-const failedName = (job: Job) => `${job.file.name.replace(/\.[a-z]{1,5}$/i, "")} (2).csv`;
+const failedName = (job: Job) => `${(job.file?.name ?? "").replace(/\.[a-z]{1,5}$/i, "")} (2).csv`;
 
 function Undone({ job }: { job: Job }) {
   const { deleted = 0, restored = 0, left = 0 } = job.undo ?? {};

@@ -53,7 +53,7 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
   const [filtering, filterPanel] = useDisclosure();
   const [binOpen, bin] = useDisclosure();
   const possible = useMemo(() => fieldsOf(entity), [entity]);
-  const names = look.fields || columns.fields || entity.shown.list.join(",");
+  const names = look.fields || columns.fields || (entity.shown.list ?? []).join(",");
   const fields = useMemo(() => named(possible, names.split(",")), [possible, names]);
   const by = possible.find((f) => f.name === look.board && f.kind === "choice");
   const where = possible.find((f) => f.name === look.board && f.kind === "address");

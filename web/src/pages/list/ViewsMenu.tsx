@@ -46,7 +46,7 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
           {present && (
             <Menu.Item
               color="red"
-              onClick={() => remove.mutate(present.id, { onSuccess: () => onChange({ view: "" }, true) })}
+              onClick={() => present.id && remove.mutate(present.id, { onSuccess: () => onChange({ view: "" }, true) })}
             >
               {i18n.t("Delete the view “{name}”", { name: present.name })}
             </Menu.Item>
@@ -89,7 +89,7 @@ function SaveView({ entity, look, old, onSaved }: SaveProps) {
     event.preventDefault();
     save.mutate(
       { name: name.trim(), entity: entity.name, ...view, shared },
-      { onSuccess: (saved) => onSaved(saved.record.id) },
+      { onSuccess: (saved) => onSaved(saved.record?.id ?? "") },
     );
   };
   return (

@@ -4,7 +4,7 @@ import { sumsOf, valuesOf } from "./board";
 test("a board has a column for each value, with a total for each currency", () => {
   const eur = { amount: "5.00", currency: "EUR" };
   const usd = { amount: "7.00", currency: "USD" };
-  const columns = ["stage", "currency", "count", "total"].map((name) => ({ name, kind: "text" }));
+  const columns = ["stage", "currency", "count", "total"].map((name) => ({ name, kind: "text" as const }));
   const rows = [
     ["won", "EUR", 2, eur],
     ["won", "USD", 1, usd],

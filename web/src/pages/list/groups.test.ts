@@ -10,7 +10,7 @@ test("decimals are added exactly", () => {
 
 test("a group has its sums in each currency, and the foot those of all", () => {
   const amount = { id: 1, name: "amount", label: "Amount", kind: "decimal" } as Field;
-  const columns = ["stage", "currency", "count", "sum0"].map((name) => ({ name, kind: "" }));
+  const columns = ["stage", "currency", "count", "sum0"].map((name) => ({ name, kind: "text" as const }));
   const euros = (amount: string) => ({ amount, currency: "EUR" });
   const pounds = { amount: "7", currency: "GBP" };
   const rows = [

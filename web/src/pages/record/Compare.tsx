@@ -25,12 +25,7 @@ export function Compare({ field, item, before, mine, onTake, onKeep }: Props) {
   const name = usePeople();
   const past = useQuery({
     queryKey: ["item", String(item._entity ?? item.entity), item.id, "history"],
-    queryFn: ({ signal }) =>
-      get<{ items: { field?: string; at: string; by: string }[] }>(
-        `${item._entity ?? item.entity}/${item.id}/history`,
-        {},
-        signal,
-      ),
+    queryFn: ({ signal }) => get(`${item._entity ?? item.entity}/${item.id}/history`, {}, signal),
   });
   const step = past.data?.items.find((s) => s.field === field.name);
   const who = name(step?.by ?? item.updated_by);

@@ -5,14 +5,9 @@ import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { ask, get } from "../../api/client";
 import { queries } from "../../api/hooks";
-import type { Written } from "../../api/records";
-import type { Item } from "../../api/types";
+import type { Api, Item } from "../../api/types";
 
-interface Alike {
-  id: string;
-  title: string;
-  reasons?: string[];
-}
+type Alike = Api["Likeness"];
 
 const another = "new";
 
@@ -31,7 +26,7 @@ function Asked({ lead, onClose }: { lead: Item; onClose: () => void }) {
   const navigate = useNavigate();
   const alike = useQuery({
     queryKey: ["item", "lead", lead.id, "likenesses"],
-    queryFn: ({ signal }) => get<{ accounts: Alike[]; contacts: Alike[] }>(`lead/${lead.id}/likenesses`, {}, signal),
+    queryFn: ({ signal }) => get(`lead/${lead.id}/likenesses`, {}, signal),
   });
   const [account, setAccount] = useState("");
   const [contact, setContact] = useState("");
@@ -48,7 +43,7 @@ function Asked({ lead, onClose }: { lead: Item; onClose: () => void }) {
         contact: contact || alike.data?.contacts[0]?.id || another,
         ...(name ? { opportunity: { name } } : { no_opportunity: true }),
       };
-      return ask<Written>("POST", `lead/${lead.id}/convert`, { body });
+      return ask("POST", `lead/${lead.id}/convert`, { body });
     },
     onSuccess: (written) => {
       if (!written) return;

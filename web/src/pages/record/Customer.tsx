@@ -12,7 +12,7 @@ import css from "./record.module.css";
 import { Timeline } from "./Timeline";
 
 // Customer is what somebody has before them who is on the phone with a customer.
-export function Customer({ entity, id, title }: { entity: string; id: string; title: string }) {
+export function Customer({ entity, id, title }: { entity: "account" | "contact"; id: string; title: string }) {
   const [limit, setLimit] = useState(10);
   const overview = useOverview(entity, id, limit);
   if (overview.error && !overview.data) return <Alert color="red">{overview.error.message}</Alert>;

@@ -26,7 +26,7 @@ export function Fields({ entity, item, editing, notes }: Props) {
   const [before] = useDebouncedValue(now !== undefined, 2_000);
   const late = before ? now : undefined; // what is on its way for a moment is not worth a word
   const refused = notes.some((n) => !n.field && n.node === editing.done?.node && n.seq === editing.done?.seq);
-  const sections = entity.shown.page.map((s) => ({ ...s, fields: fieldsOf(entity, s.fields) }));
+  const sections = (entity.shown.page ?? []).map((s) => ({ ...s, fields: fieldsOf(entity, s.fields ?? []) }));
   const first = sections.flatMap((s) => s.fields).find(mayEdit);
   const shows = (f: Field) =>
     full || editing.open(f) || notes.some((n) => n.field === f.name) || (item[f.name] ?? "") !== "";

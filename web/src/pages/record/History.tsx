@@ -5,23 +5,12 @@ import { Link } from "@tanstack/react-router";
 import { get } from "../../api/client";
 import { queries } from "../../api/hooks";
 import { undo, usePeople, useSites } from "../../api/records";
-import type { Entity } from "../../api/types";
+import type { Api, Entity } from "../../api/types";
 import { useMay } from "../../api/who";
 import { textOf } from "../../ui/Value";
 import css from "./record.module.css";
 
-interface Step {
-  kind: string;
-  at: string;
-  by: string;
-  node?: number;
-  seq?: number;
-  pending?: boolean;
-  field?: string;
-  label?: string;
-  from?: unknown;
-  to?: unknown;
-}
+type Step = Api["Step"];
 
 interface Edit extends Pick<Step, "at" | "by" | "node" | "seq" | "pending"> {
   steps: Step[];
@@ -54,7 +43,7 @@ const said = (kind: string): string =>
 export function History({ entity, id }: { entity: Entity; id: string }) {
   const past = useQuery({
     queryKey: ["item", entity.name, id, "history"],
-    queryFn: ({ signal }) => get<{ items: Step[]; since?: string }>(`${entity.name}/${id}/history`, {}, signal),
+    queryFn: ({ signal }) => get(`${entity.name}/${id}/history`, {}, signal),
   });
   const site = useSites();
   const name = usePeople();

@@ -7,11 +7,6 @@ import { ask } from "../../api/client";
 import type { Entity } from "../../api/types";
 import { fault, isEmpty, sent, type Typed } from "../../ui/entry";
 
-interface Likeness {
-  records: { id: string; title: string }[];
-  reasons: string[];
-}
-
 const compared = new Set(["account", "contact", "lead"]); // the node looks for duplicates among these
 
 // Likenesses shows records that may stand for what somebody is about to enter again.
@@ -24,8 +19,7 @@ export function Likenesses({ entity, typed }: { entity: Entity; typed: Record<st
   const [asked] = useDebouncedValue(fields, 300);
   const alike = useQuery({
     queryKey: ["list", entity.name, "alike", asked],
-    queryFn: ({ signal }) =>
-      ask<{ items: Likeness[] }>("POST", `${entity.name}/duplicates`, { body: JSON.parse(asked), signal }),
+    queryFn: ({ signal }) => ask("POST", `${entity.name}/duplicates`, { body: JSON.parse(asked), signal }),
     enabled: compared.has(entity.name) && asked !== "{}",
     placeholderData: (old) => old,
     retry: false,

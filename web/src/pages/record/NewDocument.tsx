@@ -80,7 +80,7 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
 
   // takeOver writes into the document what the customer's record says.
   const takeOver = async (customer: string) => {
-    const account = await get<Item>(`account/${customer}`).catch(() => undefined);
+    const account = await get(`account/${customer}`).catch(() => undefined);
     for (const f of all.filter((f) => account && taken.includes(f.name)))
       draft.type(f, typedOf(f, account?.[f.name]), newID());
   };

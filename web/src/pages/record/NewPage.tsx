@@ -44,9 +44,9 @@ function NewRecord({ entity }: { entity: Entity }) {
   const [saving, setSaving] = useState(false);
   const [untouched] = useState(newID);
   const id = draft.seen || untouched; // it ends with the draft: the next one is another record, in every tab
-  const sections = entity.shown.page.map((s) => ({
+  const sections = (entity.shown.page ?? []).map((s) => ({
     label: s.label,
-    fields: fieldsOf(entity, s.fields).filter((f) => !f.read_only),
+    fields: fieldsOf(entity, s.fields ?? []).filter((f) => !f.read_only),
   }));
   const fields = sections.flatMap((s) => s.fields);
   const typed = { ...Object.fromEntries(fields.map((f) => [f.name, first(f, given)])), ...draft.typed };

@@ -6,14 +6,9 @@ import { queries, useEntity } from "../../api/hooks";
 import { mutateOnce, newID } from "../../api/records";
 import { useDraft } from "../../ui/draft";
 
-interface Invitation {
-  path?: string;
-  sent_to?: string;
-}
-
 // Invite lets a contact use the portal, and shows the link if the node does not send it.
 export function Invite({ id }: { id: string }) {
-  const go = useMutation({ mutationFn: () => ask<Invitation>("POST", `contact/${id}/invitation`, { body: {} }) });
+  const go = useMutation({ mutationFn: () => ask("POST", `contact/${id}/invitation`, { body: {} }) });
   return (
     <Group gap="sm" align="end">
       <Button variant="default" loading={go.isPending} onClick={() => go.mutate()}>

@@ -4,13 +4,16 @@ import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
 import { ask } from "../../api/client";
 import { queries, useEntity } from "../../api/hooks";
-import { mutate, newID, type Op, type Written } from "../../api/records";
+import { mutate, newID, type Op } from "../../api/records";
 import type { Item } from "../../api/types";
 import { isEmpty, numberOf, sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
 import { madeHere } from "./editing";
 import { fieldsOf } from "./Fields";
 import type { Action } from "./steps";
+
+// Portioned are the actions that take a part of each line.
+type Portioned = Extract<Action, "ship" | "invoice" | "credit" | "return">;
 
 interface Way {
   makes: string;
@@ -22,7 +25,7 @@ interface Way {
 const number = (value: unknown) => Number(value ?? 0);
 const rest = (a: unknown, b: unknown) => Math.max(0, Number((number(a) - number(b)).toFixed(9)));
 
-const ways: Partial<Record<Action, Way>> = {
+const ways: Record<Portioned, Way> = {
   ship: {
     makes: "shipment",
     title: () => i18n.t("What goes out?"),
@@ -53,7 +56,7 @@ interface Props {
   document: string;
   item: Item;
   lines: Item[];
-  action: Action;
+  action: Portioned;
   onClose: () => void;
 }
 
@@ -63,17 +66,17 @@ const titleOfLine = (line: Item) =>
 // Portions asks how much of each line goes into the next document. An empty cell is all that is left.
 export function Portions({ document, item, lines, action, onClose }: Props) {
   const way = ways[action];
-  const made = useEntity(way?.makes ?? "");
+  const made = useEntity(way.makes);
   const navigate = useNavigate();
   const here = lines.filter((line) => action !== "return" || line.product);
   const [counts, setCounts] = useState<Record<string, string>>({}); // only those that were typed
-  const countOf = (line: Item) => counts[line.id] ?? String(way?.left(line) ?? "");
+  const countOf = (line: Item) => counts[line.id] ?? String(way.left(line) ?? "");
   const [typed, setTyped] = useState<Record<string, Typed>>({});
   const [shipped, setShipped] = useState(false);
   const [id] = useState(newID);
   const [saving, setSaving] = useState(false);
   const [wrong, setWrong] = useState("");
-  if (!way || !made) return null;
+  if (!made) return null;
   const fields = fieldsOf(made, way.asks);
 
   const save = async (event: FormEvent) => {
@@ -94,7 +97,9 @@ export function Portions({ document, item, lines, action, onClose }: Props) {
       } else {
         const part = shipped ? undefined : Object.fromEntries(parts.map(([line, n]) => [line.id, n]));
         const body = { lines: part, fields: more, ...(action === "invoice" && { shipped }) };
-        const written = await ask<Written>("POST", `${document}/${item.id}/${action}`, { body });
+        const path =
+          action === "credit" ? (`invoice/${item.id}/credit` as const) : (`order/${item.id}/${action}` as const);
+        const written = await ask("POST", path, { body });
         const first = written.records?.[0]?.id;
         if (first && action !== "ship") {
           queries.setQueryData(madeHere(first), written);

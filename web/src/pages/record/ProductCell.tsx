@@ -3,11 +3,9 @@ import { Combobox, TextInput, useCombobox } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
+import type { Api } from "../../api/types";
 
-export interface Product {
-  id: string;
-  title: string;
-}
+export type Product = Api["Titled"];
 
 interface Props {
   label: string;
@@ -19,7 +17,7 @@ interface Props {
 }
 
 export const findProducts = async (q: string, signal?: AbortSignal): Promise<Product[]> =>
-  (await get<{ items: Product[] }>("search", { q, entity: "product", limit: 8 }, signal)).items;
+  (await get("search", { q, entity: "product", limit: 8 }, signal)).items;
 
 // ProductCell finds a product by name or code. A text that names none is the description of the line.
 export function ProductCell({ label, text, cell, error, onText, onChoose }: Props) {

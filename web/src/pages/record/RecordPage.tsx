@@ -29,7 +29,6 @@ import { Story, told } from "./Story";
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 
-const customers = new Set(["account", "contact"]);
 const inOverview = new Set(["contact", "opportunity", "order", "invoice", "case", "feedback", "activity"]);
 
 export function RecordPage() {
@@ -73,9 +72,9 @@ function Record({ entity, item }: { entity: Entity; item: Item }) {
   };
   const fields = <Fields entity={entity} item={item} editing={editing} notes={notes} />;
   const line = lineOf(useSchema().data?.entities ?? [], entity.name);
-  const customer = customers.has(entity.name);
+  const customer = (entity.name === "account" || entity.name === "contact") && entity.name;
   const shown = customer ? inOverview : new Set([line?.name ?? ""]);
-  const main = customer && <Customer entity={entity.name} id={item.id} title={title} />;
+  const main = customer && <Customer entity={customer} id={item.id} title={title} />;
   return (
     <Stack gap="md" onKeyDown={onKeyDown}>
       <Head entity={entity} item={item} title={title} onEdit={() => editing.begin()} />

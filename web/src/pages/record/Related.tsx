@@ -55,7 +55,7 @@ function Belonging({ entity, field, id, title }: Relation & { id: string; title:
   });
   if (list.error) return <Alert color="red">{list.error.message}</Alert>;
   if (!list.data) return <Loader size="sm" aria-label={i18n.t("Loading")} />;
-  const fields = entity.shown.list.filter((name) => name !== field.name && name !== "owner").slice(0, 4);
+  const fields = (entity.shown.list ?? []).filter((name) => name !== field.name && name !== "owner").slice(0, 4);
   return (
     <>
       <Records entity={entity.name} items={list.data.items} fields={fields} />

@@ -67,7 +67,7 @@ export function Sheet({ line, document: name, id, currency, before, sheet, trial
     if (!has("unit_price")) return;
     const fields = { [name]: id, product: product.id, quantity: "1" };
     const [known, tried] = await Promise.all([
-      get<Item>(`product/${product.id}`, { fields: "unit_price" }).catch(() => undefined),
+      get(`product/${product.id}`, { fields: "unit_price" }).catch(() => undefined),
       tryOut([...before, { op: "create", entity: line.name, fields }]).catch(() => []),
     ]);
     const listed = tried.find((r) => r.entity === line.name)?.unit_price as Money | undefined;

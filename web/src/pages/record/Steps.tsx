@@ -5,7 +5,7 @@ import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 import { ask, page } from "../../api/client";
 import { queries } from "../../api/hooks";
-import { change, tokenOf, type Written } from "../../api/records";
+import { change, tokenOf } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 import { madeHere } from "./editing";
 import css from "./lines.module.css";
@@ -58,7 +58,7 @@ export function Steps({ document, item, lines, busy }: Props) {
     mutationFn: async (action: Action) => {
       const status = moves[action];
       if (status) return change(document.name, item.id, tokenOf(item), { [stage ? "stage" : "status"]: status });
-      const made = await ask<Written>("POST", `${document.name}/${item.id}/${action}`, { body: {} });
+      const made = await ask("POST", `quote/${item.id}/order`, { body: {} });
       const id = made.records?.[0]?.id;
       if (id) {
         queries.setQueryData(madeHere(id), made);
@@ -137,7 +137,7 @@ export function Steps({ document, item, lines, busy }: Props) {
       )}
       <Made document={document.name} item={item} />
       {dialog === "pay" && <Payment invoice={item} onClose={() => setDialog(undefined)} />}
-      {dialog && dialog !== "pay" && (
+      {(dialog === "ship" || dialog === "invoice" || dialog === "credit" || dialog === "return") && (
         <Portions
           document={document.name}
           item={item}

@@ -69,7 +69,13 @@ function Report({ schema, saved }: { schema: Schema; saved: Saved }) {
           />
           {result.data && !result.error ? (
             <div aria-busy={result.isFetching}>
-              <ReportView asked={question} shown={asked.shown} result={result.data.data} name={name} height={360} />
+              <ReportView
+                asked={question}
+                shown={asked.shown ?? "table"}
+                result={result.data.data}
+                name={name}
+                height={360}
+              />
             </div>
           ) : result.error ? (
             <Text size="sm" c="dimmed">

@@ -4,7 +4,6 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { get } from "../../api/client";
 import { queries, useSchema } from "../../api/hooks";
-import type { Report } from "../../api/lists";
 import { changeMany } from "../../api/mass";
 import { type User, useUsers } from "../../api/people";
 import { change } from "../../api/records";
@@ -31,7 +30,7 @@ function useOwn(user: User) {
       Promise.all(
         entities.map(async (entity): Promise<Own> => {
           const asked = { entity: entity.name, measure: "count", filter: `owner == "${user.id}"` };
-          return { entity, count: Number((await get<Report>("reports", asked, signal)).rows[0]?.[0] ?? 0) };
+          return { entity, count: Number((await get("reports", asked, signal)).rows[0]?.[0] ?? 0) };
         }),
       ),
     select: (list) => list.filter((own) => own.count > 0),

@@ -24,7 +24,7 @@ export function SignsIn({ user, signIn }: { user: User; signIn?: SignIn }) {
   const run = useMutation({
     mutationFn: async (what: Doing) => {
       if (what === "invite" || what === "afresh") setLink(await invite(user.id, what === "afresh"));
-      else if (what === "token") setToken((await ask<{ token: string }>("POST", `user/${user.id}/token`)).token);
+      else if (what === "token") setToken((await ask("POST", `user/${user.id}/token`)).token);
       else if (what === "revoke") {
         await ask("DELETE", `user/${user.id}/token`);
         done(i18n.t("The token has ended."));

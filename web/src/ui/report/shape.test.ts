@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import type { Column } from "../../api/reports";
+import type { Column, Result } from "../../api/reports";
 import type { Schema } from "../../api/types";
 import { chartOf } from "./chart";
 import { crossOf } from "./cross";
@@ -15,10 +15,10 @@ const fields = [
 ];
 const schema = { entities: [{ name: "opportunity", fields }] } as unknown as Schema;
 
-function shape(group: string, measure: string, rows: unknown[][], currency?: string): Shape {
+function shape(group: string, measure: string, rows: Result["rows"], currency?: string): Shape {
   const columns = (rows[0] ?? []).map((): Column => ({ name: "", kind: "text" }));
   const asked = { entity: "opportunity", group, measure, currency };
-  return shapeOf(schema, asked, { columns, rows, totals: [], mixed: 0 }) as Shape;
+  return shapeOf(schema, asked, { columns, rows, totals: [], mixed: 0, scanned: 0 }) as Shape;
 }
 
 test("a row of one currency leads to the records of that currency", () => {
@@ -37,7 +37,8 @@ test("a row of one currency leads to the records of that currency", () => {
 });
 
 test("two customers of one name keep their own numbers", () => {
-  const [a, b] = ["a", "b"].map((id) => ({ id, title: "Smith" }));
+  const a = { id: "a", title: "Smith" };
+  const b = { id: "b", title: "Smith" };
   const down = shape("account,stage", "count", [
     [a, "won", 1],
     [b, "won", 2],
