@@ -511,3 +511,34 @@ func TestJobs_WithoutKeys(t *testing.T) {
 		t.Errorf("without the column: %+v", job)
 	}
 }
+
+// A restarted is a master with an edit in its log that only a leader read waits for.
+type restarted struct {
+	*office
+	apply func()
+}
+
+func (r restarted) Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if d.Level == crm.Leader {
+		r.apply()
+	}
+	return r.office.Read(ctx, d, fn)
+}
+
+// After a crash, a job at a master must see the edits that it had sent, or it repeats them.
+func TestJobs_MasterAppliesItsLogFirst(t *testing.T) {
+	const rows = "external_id,name\nA,Acme\n"
+	o := newOffice(t)
+	earlier, _ := o.service(t.TempDir())
+	apply := sync.OnceFunc(func() { ended(t, earlier, begin(t, earlier, rows, accounts)) })
+	cfg := earlier.cfg
+	cfg.Dir, cfg.App = t.TempDir(), app.New(app.Config{Node: restarted{o, apply}, Master: true})
+	j, err := Open(cfg)
+	must(t, err)
+	var running sync.WaitGroup
+	running.Go(func() { j.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	if got := ended(t, j, begin(t, j, rows, accounts)); got.Counts != (api.Counts{Unchanged: 1}) {
+		t.Errorf("counts are %+v, want the row unchanged", got.Counts)
+	}
+}

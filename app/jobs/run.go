@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -60,10 +61,17 @@ func (j *Jobs) waiting() *work {
 	return j.list[i]
 }
 
-// ready waits until the node can be read: after its start a replica may have to be filled.
+// ready waits until a job can see everything that its earlier runs did. After its start, a replica
+// may have to be filled. A master may have edits in its Raft log that it has not applied yet, and a
+// job that missed them would repeat them.
 func (j *Jobs) ready(ctx context.Context) bool {
+	d := app.Local
+	if j.cfg.App.Env().Master {
+		d = crm.Demand{Level: crm.Leader}
+	}
 	for ctx.Err() == nil {
-		if _, err := j.seq(ctx); crm.CodeOf(err) != crm.CodeUnavailable {
+		_, err := j.node.Read(ctx, d, func(*store.Reader) error { return nil })
+		if !slices.Contains([]crm.Code{crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeTimeout}, app.ErrorOf(err).Code) {
 			return ctx.Err() == nil
 		}
 		select {
