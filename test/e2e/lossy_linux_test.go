@@ -1,17 +1,21 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/store"
@@ -259,6 +263,21 @@ func failSync(spare int) lossyfs.Faults {
 	return lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Sync: true, Spare: spare, Times: 1}}}
 }
 
+// withoutKeys makes the client's edits carry no idempotency key, and returns its previous HTTP client.
+func (l *lossy) withoutKeys() *http.Client {
+	before := cmp.Or(l.client.HTTP, http.DefaultClient)
+	l.client.HTTP = &http.Client{Transport: unkeyed{cmp.Or(before.Transport, http.DefaultTransport)}}
+	return before
+}
+
+type unkeyed struct{ http.RoundTripper }
+
+func (u unkeyed) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	delete(r.Header, strings.ToLower(api.HeaderIdempotencyKey))
+	return u.RoundTripper.RoundTrip(r)
+}
+
 // TestFailedSync_OfPagesOrHead fails either fsync of a commit. An edit whose pages
 // were not synced is not taken; one whose head was not is, and its author is told
 // that nobody knows. Both times the next edit is acknowledged, and lasts.
@@ -267,6 +286,7 @@ func TestFailedSync_OfPagesOrHead(t *testing.T) {
 	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill()) // so that nobody else has the edits
 	must(t, l.edits(l.ctx, 20, "before"))
+	keyed := l.withoutKeys()
 	for spare, want := range []crm.Code{crm.CodeInternal, crm.CodeUnsynced} {
 		must(t, l.disk.Spoil(failSync(spare)))
 		if err := l.edits(l.ctx, 1, "failed"); crm.CodeOf(err) != want {
@@ -277,6 +297,11 @@ func TestFailedSync_OfPagesOrHead(t *testing.T) {
 		must(t, l.edits(l.ctx, 1, "after"))
 		l.cutAndCount(t, l.count()+spare)
 	}
+	// With an idempotency key the node finds the edit, repeats the fsync, and acknowledges it.
+	l.client.HTTP = keyed
+	must(t, l.disk.Spoil(failSync(1)))
+	must(t, l.edits(l.ctx, 1, "keyed"))
+	l.cutAndCount(t, l.count()+1)
 	must(t, l.cluster.Masters[0].Start())
 	must(t, l.cluster.Masters[0].AwaitReady(l.ctx))
 }
@@ -289,6 +314,7 @@ func TestFailedSync_ThenACut(t *testing.T) {
 	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill())
 	must(t, l.edits(l.ctx, 20, "before"))
+	l.withoutKeys()
 	must(t, l.disk.Spoil(failSync(1)))
 	if err := l.edits(l.ctx, 1, "failed"); crm.CodeOf(err) != crm.CodeUnsynced {
 		t.Fatalf("with the last fsync failing the clerk is told %v", err)

@@ -31,9 +31,9 @@ const (
 var bugs = map[string]struct{ sound, spoiled string }{
 	"../../crm/decide/decide.go": {"	d := newDecider(v, m, env)\n", `	for _, op := range m.Ops {
 		for _, c := range op.Cells {
-			for env.Rev != Pending && c.Value.Str() == "` + endlessName + `" {
+			for env.Rev != crm.Pending && c.Value.Str() == "` + endlessName + `" {
 			}
-			if env.Rev != Pending && c.Value.Str() == "` + poisonName + `" {
+			if env.Rev != crm.Pending && c.Value.Str() == "` + poisonName + `" {
 				panic(string(make([]byte, int64(1)<<46)))
 			}
 		}
