@@ -64,6 +64,7 @@ type trail struct {
 	written bool // the entry is durable already
 	logged  int  // how many of its records are
 	routine bool
+	edited  bool // the call has committed an edit
 }
 
 // Begin starts the audit entry of the call.
@@ -180,8 +181,12 @@ func (c *Call) Finish(outcome crm.Code) error {
 	if outcome != "" {
 		return c.App.cfg.Audit.Add(e)
 	}
-	// An edit, or an entry written ahead, has already told what the call did.
-	if t.routine || t.written || t.policy == AuditEdit || t.policy == AuditRead && len(e.Records) == 0 && e.Entity == "" {
+	switch {
+	case t.routine || t.edited: // the edit has an entry of its own
+		e.Kind = ""
+	case len(e.Records) > 0 && (t.policy == AuditEdit || t.policy == AuditAction): // a dry run or a replay only shows records
+		e.Kind = KindRead
+	case t.policy == AuditEdit || t.policy == AuditRead && len(e.Records) == 0 && e.Entity == "":
 		e.Kind = ""
 	}
 	var blocked error

@@ -81,7 +81,7 @@ func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, erro
 	for err == nil && receipt.Result.More {
 		receipt, err = c.App.Write(ctx, c.Caller, Local, build)
 	}
-	c.Replayed = receipt.Replayed
+	c.Replayed, c.trail.edited = receipt.Replayed, err == nil && !receipt.Replayed
 	if err != nil {
 		return Written{}, nil, err
 	}
@@ -136,7 +136,9 @@ func (c *Call) Plan(ctx context.Context, fill Filler) (ed Edit, err error) {
 
 // Commit is [App.Commit] for the caller.
 func (c *Call) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	return c.App.Commit(ctx, c.Caller, req)
+	receipt, err := c.App.Commit(ctx, c.Caller, req)
+	c.trail.edited = c.trail.edited || err == nil && !receipt.Replayed
+	return receipt, err
 }
 
 // Replay is [App.Replay] for the caller. It sets c.Replayed if nothing is left to commit. A use case

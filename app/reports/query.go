@@ -110,6 +110,9 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, v *app.Encode
 			dst = append(dst, ',')
 		}
 		if i < len(groups) {
+			if value.Kind() == crm.Link {
+				v.Reader.Disclose(value.Link())
+			}
 			dst = v.Value(dst, groups[i].Path.Field, value)
 		} else {
 			dst = app.AppendValue(dst, value)

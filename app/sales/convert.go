@@ -163,17 +163,18 @@ func conversionOf(rd *app.Reader, id crm.RecordID, asked api.ConversionText) (*s
 			return nil, err
 		}
 		if asked.Account == "" && len(found.Accounts) > 0 {
-			return nil, undecided("account", found.Accounts[0])
+			return nil, undecided(rd, "account", found.Accounts[0])
 		}
 		if asked.Contact == "" && len(found.Contacts) > 0 {
-			return nil, undecided("contact", found.Contacts[0])
+			return nil, undecided(rd, "contact", found.Contacts[0])
 		}
 	}
 	c.Territory, err = codeOf(rd, lead.Territory)
 	return c, err
 }
 
-func undecided(entity string, l api.Likeness) error {
+func undecided(rd *app.Reader, entity string, l api.Likeness) error {
+	rd.DiscloseText(l.ID)
 	return &crm.Error{Code: crm.CodeResembles, Op: "lead.convert", Item: entity, Message: fmt.Sprintf(
 		`the lead may be %s already (%s). Choose it by its id, %s, or another that resembles the lead, or "new" for a new %s`, l.Title, strings.Join(l.Reasons, ", "), l.ID, entity)}
 }

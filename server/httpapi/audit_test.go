@@ -152,3 +152,21 @@ func TestSession_May(t *testing.T) {
 	}
 
 }
+
+// A request that shows a record without changing it is listed under that record.
+func TestAudit_ListsEveryDisclosure(t *testing.T) {
+	s, _ := witnessed(t)
+	made := s.mustCreate(t, "contact", api.Fields{"last_name": "Ortega"})
+	id := made.Item.ID
+	for action, sc := range map[string]scenario{
+		"person.export": {method: "GET", path: "/api/v1/person/export?of=contact:" + id},
+		"person.erase":  {method: "POST", path: "/api/v1/person/erase", body: `{"of":["contact:` + id + `"],"preview":true}`},
+		"undo":          {method: "POST", path: "/api/v1/undo", body: `{"dry_run":true}`},
+		"reports":       {method: "GET", path: "/api/v1/reports?entity=contact&group=id,last_name&measure=count"},
+	} {
+		sc.name, sc.status = action, 200
+		s.run(t, sc)
+		s.mustCreate(t, "account", api.Fields{"name": action}) // an edit makes the earlier entries durable
+		s.run(t, scenario{name: action + " is listed", method: "GET", path: "/api/v1/audit?record=" + id, status: 200, want: []string{`"action":"` + action + `"`}})
+	}
+}
