@@ -40,7 +40,7 @@ func (c *Client) ProbeWan(ctx context.Context, throughput bool) ([]wan.Link, err
 
 // RecordWan tells a master what was measured from a site or city to nodes.
 func (c *Client) RecordWan(ctx context.Context, from string, trains []wan.Train) error {
-	_, err := c.do(ctx, request{method: "POST", path: path("wan", "links"), body: map[string]any{"from": from, "trains": trains}}, nil)
+	_, err := c.do(ctx, request{method: "POST", path: path("wan", "links"), body: api.Measurement{From: from, Trains: trains}}, nil)
 	return err
 }
 

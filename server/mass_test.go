@@ -169,6 +169,7 @@ func testMassBadRequests(t *testing.T, branch *running) {
 		want crm.Code
 	}{
 		{api.MassUpdate{Entity: "account"}, crm.CodeInvalid},
+		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Name: strings.Repeat("n", 5000)}, crm.CodeTooLarge},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "acount"}, crm.CodeUnknownEntity},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Set: rawSet("name", "x")}, crm.CodeInvalid},
 		{api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: `name == "x"`, Records: []api.MassRecord{{ID: crm.RecordID{1}.String()}}}, crm.CodeInvalid},

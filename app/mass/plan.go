@@ -91,6 +91,15 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error
 	if err != nil {
 		return nil, err
 	}
+	if head := rd.Schema().Entity(headEntity); head != nil { // which stores these texts
+		for _, text := range [][2]string{{"name", req.Name}, {"filter", req.Filter}} {
+			if f := head.Field(text[0]); f != nil {
+				if _, err := f.ParseText(text[1]); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
 	p := &Plan{ID: id, Request: req}
 	p.Request.Records, p.Request.Name = nil, cmp.Or(req.Name, string(req.Verb))
 	switch {

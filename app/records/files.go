@@ -118,7 +118,10 @@ type Upload struct {
 // Attach starts the upload of a file, or finds the caller's partial upload of it. Send the bytes
 // with Store.
 func (fs Files) Attach(ctx context.Context, c *app.Call, in Input[api.AttachRequest]) (Upload, error) {
-	if most := cmp.Or(fs.MaxSize, DefaultMaxFile); in.Body.Size < 1 || in.Body.Size > most {
+	if in.Body.Size < 1 {
+		return Upload{}, app.Invalid("size", "a file needs at least one byte")
+	}
+	if most := cmp.Or(fs.MaxSize, DefaultMaxFile); in.Body.Size > most {
 		return Upload{}, &crm.Error{Code: crm.CodeTooLarge, Item: in.Body.Name, Message: fmt.Sprintf("a file has 1 to %d bytes here, and this one has %d: make it smaller, or keep it elsewhere and attach a note with its address", most, in.Body.Size)}
 	}
 	if earlier, err := c.Replay(ctx); err != nil {
@@ -251,6 +254,11 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 		b := make([]byte, f.stored(parts+1)-f.stored(parts))
 		if _, err := io.ReadFull(in.Body, b); err != nil {
 			return stored(ctx, c, id)
+		}
+		if parts == partsOf(f.size())-1 {
+			if extra, _ := io.ReadFull(in.Body, make([]byte, 1)); extra > 0 {
+				return out, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the file was announced with %d bytes, and more arrived; attach it again with its real size", f.size())}
+			}
 		}
 		receipt, err := c.Commit(ctx, crm.Request{Intent: "file.part", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.FilePart, Record: catalog.PartID(id, parts), Cells: []crm.Input{
 			{Field: catalog.PartFile, Value: crm.LinkValue(id)}, {Field: catalog.PartNumber, Value: crm.IntegerValue(int64(parts))}, {Field: catalog.PartContent, Value: crm.FileValue(b)}}}}})

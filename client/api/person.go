@@ -24,7 +24,7 @@ type People struct {
 
 // A Forgetting asks for the erasure of a person.
 type Forgetting struct {
-	Of      []string `json:"of"` // contacts and leads, "entity:id" each
+	Of      []string `json:"of,omitzero" required:"true"` // contacts and leads, "entity:id" each
 	Reason  string   `json:"reason,omitempty"`
 	Preview bool     `json:"preview,omitempty"` // only say what would be done
 	Force   bool     `json:"force,omitempty"`   // also if something is under way with the person

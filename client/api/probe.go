@@ -25,7 +25,7 @@ type ProbeRequest struct {
 // A Measurement is what a client measured from one location.
 type Measurement struct {
 	From   string      `json:"from"`
-	Trains []wan.Train `json:"trains"`
+	Trains []wan.Train `json:"trains,omitempty"`
 }
 
 // A Beacon is the round trips that a browser measured to the node.

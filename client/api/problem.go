@@ -10,7 +10,7 @@ import (
 type Problem struct {
 	Type      string       `json:"type"` // a relative reference to the code's documentation
 	Title     string       `json:"title"`
-	Status    int          `json:"status"`
+	Status    int          `json:"status,omitempty"`
 	Detail    string       `json:"detail"` // what is wrong and what to do about it
 	Code      crm.Code     `json:"code"`
 	Op        string       `json:"op,omitempty"`

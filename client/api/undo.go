@@ -18,8 +18,8 @@ type UndoText struct {
 type Undone struct {
 	Node  crm.NodeID  `json:"node"` // of the edit that was taken back
 	Seq   crm.Seq     `json:"seq"`
-	By    string      `json:"by"`
-	At    time.Time   `json:"at"`
+	By    string      `json:"by,omitempty"` // absent, like At, in the replay of a retried request
+	At    time.Time   `json:"at,omitzero"`
 	Back  []PutBack   `json:"back"`
 	Left  []LeftAlone `json:"left"`  // what is not so any more, and stays
 	Edits []Written   `json:"edits"` // that have taken it back; none of a dry run

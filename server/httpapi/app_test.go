@@ -29,6 +29,7 @@ func TestApp(t *testing.T) {
 		{name: "compressed", path: "/app/assets/index-1a.js", header: brotli, status: 200, want: []string{"short"},
 			wantHeader: map[string]string{"Content-Encoding": "br", "Content-Type": "text/javascript; charset=utf-8", "Vary": "Accept-Encoding"}},
 		{name: "file of an older app", path: "/app/assets/index-0f.js", status: 404, code: "not_found", want: []string{"load the page anew"}},
+		{name: "unknown path of the portal's API", path: "/portal/api/v1/account/1/history", status: 404, code: "not_found"},
 		{name: "above the app", path: "/app/%2e%2e/app.go", status: 404, code: "not_found"},
 		{name: "above the app, hidden", path: "/app/..%2f..%2fetc/passwd.txt", status: 404, code: "not_found"},
 		{name: "directory", path: "/app/assets", status: 200, want: page},

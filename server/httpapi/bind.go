@@ -261,7 +261,7 @@ func decode(item string, raw json.RawMessage, into reflect.Value) error {
 		return v.UnmarshalJSON(raw)
 	}
 	switch kind := into.Kind(); {
-	case raw[0] == 'n' && (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map):
+	case raw[0] == 'n' && kind == reflect.Pointer: // not a list: without it, a request may select everything
 		return nil
 	case kind == reflect.Pointer:
 		into.Set(reflect.New(into.Type().Elem()))

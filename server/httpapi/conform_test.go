@@ -122,7 +122,7 @@ func (c *contract) check(method, path string, status int, media string, body []b
 		return nil
 	case status >= 400:
 		at = []string{"components", "schemas", "Problem"}
-	case status != http.StatusPartialContent && !has(c.doc, at[:5]...):
+	case !has(c.doc, at[:5]...):
 		return fmt.Errorf("status %d is not declared", status)
 	case (media == mediaJSON) != has(c.doc, at...):
 		return fmt.Errorf("media type %q is not declared", media)

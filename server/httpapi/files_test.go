@@ -146,3 +146,13 @@ func TestFiles_FollowTheirRecord(t *testing.T) {
 	m.do(t, "sole@example.com", "POST", "/api/v1/file/"+file.ID+"/restore", "", 200)
 	m.do(t, "sole@example.com", "GET", "/api/v1/file/"+file.ID+"/content", "", 200)
 }
+
+func TestFiles_WrongSize(t *testing.T) {
+	s := newSite(t, nil)
+	files := "/api/v1/account/" + s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID + "/files"
+	s.run(t, scenario{name: "empty", method: "POST", path: files, body: `{"name":"a.txt","size":0}`, status: 400, code: "invalid"})
+	_, upload := s.send(t, scenario{method: "POST", path: files, body: `{"name":"a.txt","size":5}`})
+	content := "/api/v1/file/" + shownID.FindStringSubmatch(upload)[1] + "/content"
+	s.run(t, scenario{name: "longer than announced", method: "PUT", path: content + "?at=0", body: "toolong", status: 413, code: "too_large"})
+	s.run(t, scenario{name: "nothing is stored", method: "GET", path: content, status: 404, code: "not_found"})
+}

@@ -120,6 +120,9 @@ func (d document) operation(r *route) *huma.Operation {
 	default:
 		op.RequestBody = &huma.RequestBody{Required: true, Content: content(mediaJSON, d.types.Schema(body, true, ""))}
 	}
+	if r.has(ranges) {
+		op.Responses["416"] = &huma.Response{Description: "The range is outside the file", Content: content("text/plain", text)}
+	}
 	for _, status := range r.statuses() {
 		op.Responses[strconv.Itoa(status)] = d.response(r, status)
 	}
@@ -139,6 +142,9 @@ func (r *route) statuses() []int {
 		return []int{http.StatusOK, http.StatusAccepted}
 	case reflect.TypeFor[records.Upload]():
 		return []int{http.StatusOK, http.StatusCreated}
+	}
+	if r.has(ranges) {
+		return []int{http.StatusOK, http.StatusPartialContent}
 	}
 	return []int{r.status()}
 }

@@ -41,6 +41,7 @@ const (
 	created        option = 1 << iota // success is 201
 	mayCreate                         // success is 200, or 201 if the edit creates a record
 	accepted                          // success is 202
+	ranges                            // a Range header is answered with 206, or with 416 and no problem
 	slow                              // no read or write deadline
 	waits                             // takes wait and timeout; app.AuditEdit implies it
 	idempotent                        // its use case honors Idempotency-Key; app.AuditEdit implies it

@@ -44,7 +44,7 @@ func (s *Server) recordRoutes() []route {
 		op("GET "+one+"/files", "list_files", staff, app.AuditRead, read("list", records.ListFiles), "List the files of one {entity}, the newest first"),
 		op("POST "+one+"/files", "attach", staff, app.AuditEdit, call(files.Attach), "Start or continue the upload of a file to one {entity}"),
 		op("PUT /api/v1/file/{id}/content", "store_file", staff, app.AuditEdit, call(files.Store), "Store bytes of a file", slow),
-		op("GET /api/v1/file/{id}/content", "download_file", staff, app.AuditRead, stream(attachment, mediaBytes), "Download a file", slow),
+		op("GET /api/v1/file/{id}/content", "download_file", staff, app.AuditRead, stream(attachment, mediaBytes), "Download a file", slow, ranges),
 
 		op("POST /api/v1/mutations", "mutate", staff, app.AuditEdit, call(records.Mutate), "Edit several records at once, all or none", mayCreate),
 		op("POST /api/v1/mutations/try", "try_mutation", staff, app.AuditRead, call(records.Try), "Preview a mutation, with its totals, and change nothing", waits),

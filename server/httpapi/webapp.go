@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
@@ -31,6 +32,9 @@ func (s *Server) app(w *exchange, r *http.Request) error {
 
 // portal answers GET /portal/… with the page for customers. Its scripts are below /app/, beside those of the app.
 func (s *Server) portal(w *exchange, r *http.Request) error {
+	if strings.HasPrefix(r.PathValue("page"), "api/") {
+		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "the portal's API has no such path"}
+	}
 	return s.file(w, r, "", "portal.html")
 }
 

@@ -5,7 +5,7 @@ import "time"
 // A Train is what a client has measured to a node in [Echoes] requests.
 type Train struct {
 	Node   uint32    `json:"node"`
-	Millis []float64 `json:"rtt_ms"` // of those that were answered
+	Millis []float64 `json:"rtt_ms,omitempty"` // of those that were answered
 }
 
 // NewTrain returns the Train of round trips to a node.
