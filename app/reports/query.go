@@ -110,8 +110,8 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, v *app.Encode
 			dst = append(dst, ',')
 		}
 		if i < len(groups) {
-			if value.Kind() == crm.Link {
-				v.Reader.Disclose(value.Link())
+			if f := groups[i].Path.Field; f.Kind == crm.Link || f.ID == crm.FieldIDField {
+				v.Reader.DiscloseText(value.String())
 			}
 			dst = v.Value(dst, groups[i].Path.Field, value)
 		} else {
