@@ -266,15 +266,25 @@ func failSync(spare int) lossyfs.Faults {
 // withoutKeys makes the client's edits carry no idempotency key, and returns its previous HTTP client.
 func (l *lossy) withoutKeys() *http.Client {
 	before := cmp.Or(l.client.HTTP, http.DefaultClient)
-	l.client.HTTP = &http.Client{Transport: unkeyed{cmp.Or(before.Transport, http.DefaultTransport)}}
+	l.client.HTTP = &http.Client{Transport: &unkeyed{RoundTripper: cmp.Or(before.Transport, http.DefaultTransport)}}
 	return before
 }
 
-type unkeyed struct{ http.RoundTripper }
+// unkeyed removes idempotency keys. It sends no retries either, since they are safe only with a key.
+type unkeyed struct {
+	http.RoundTripper
+	sent sync.Map // keys
+}
 
-func (u unkeyed) RoundTrip(r *http.Request) (*http.Response, error) {
+func (u *unkeyed) RoundTrip(r *http.Request) (*http.Response, error) {
+	name := strings.ToLower(api.HeaderIdempotencyKey)
+	for _, key := range r.Header[name] {
+		if _, retry := u.sent.LoadOrStore(key, true); retry {
+			return nil, errors.New("a request without a key is not retried")
+		}
+	}
 	r = r.Clone(r.Context())
-	delete(r.Header, strings.ToLower(api.HeaderIdempotencyKey))
+	delete(r.Header, name)
 	return u.RoundTripper.RoundTrip(r)
 }
 
