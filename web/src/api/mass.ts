@@ -11,6 +11,7 @@ export interface Mass {
 }
 
 export interface MassResult {
+  job: number;
   id: string; // by which it can be undone; "" if nothing matched
   changed: number;
   failed: number;
@@ -19,6 +20,7 @@ export interface MassResult {
 }
 
 const resultOf = (job: Job): MassResult => ({
+  job: job.id,
   id: job.mass?.mass_update ?? "",
   changed: job.counts.updated,
   failed: job.counts.failed,
@@ -52,4 +54,8 @@ export const changeMany = (
   return run({ verb: fields ? "patch" : "delete", name, entity, set: fields, ...which }, onProgress);
 };
 
-export const undoMany = (id: string) => run({ verb: "undo", id });
+// undoMany waits for the job first: after a lost connection it may still be changing records.
+export async function undoMany({ job, id }: MassResult): Promise<MassResult> {
+  while (isActive(await get(`jobs/${job}`, { timeout: "500ms" })));
+  return run({ verb: "undo", id });
+}

@@ -20,7 +20,7 @@ const leftAsBefore = (n: number, why: string) =>
 
 function MassNote({ entity, result }: { entity: string; result: MassResult }) {
   const undo = useMutation({
-    mutationFn: () => undoMany(result.id),
+    mutationFn: () => undoMany(result),
     onSettled: () => queries.invalidateQueries({ queryKey: ["list", entity] }),
   });
   if (undo.isSuccess) {
