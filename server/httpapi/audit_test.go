@@ -161,7 +161,7 @@ func TestAudit_ListsEveryDisclosure(t *testing.T) {
 	for action, sc := range map[string]scenario{
 		"person.export": {method: "GET", path: "/api/v1/person/export?of=contact:" + id},
 		"person.erase":  {method: "POST", path: "/api/v1/person/erase", body: `{"of":["contact:` + id + `"],"preview":true}`},
-		"undo":          {method: "POST", path: "/api/v1/undo", body: `{"dry_run":true}`},
+		"undo":          {method: "POST", path: "/api/v1/undo", body: fmt.Sprintf(`{"node":%d,"seq":%d,"dry_run":true}`, made.Node, made.Seq)},
 		"reports":       {method: "GET", path: "/api/v1/reports?entity=contact&group=id,last_name&measure=count"},
 	} {
 		sc.name, sc.status = action, 200
