@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 )
 
 // giveWay renames entities whose name a later release has given to one of the system:
@@ -90,8 +92,9 @@ func SchemaOf(entities, fields []*Record, others ...*Record) (*Schema, error) {
 func definitions(entities, fields []*Record) (version Rev, list []*Entity, err error) {
 	byID := map[int64]*Entity{}
 	for _, r := range entities {
-		e := &Entity{ID: EntityID(r.Value(MetaNumber).Int()), Name: r.Value(MetaName).Str()}
-		if err := json.Unmarshal([]byte(r.Value(MetaDefinition).Str()), e); err != nil {
+		e, err := parsedEntities.parse(r.Value(MetaDefinition).Str())
+		e.ID, e.Name = EntityID(r.Value(MetaNumber).Int()), r.Value(MetaName).Str()
+		if err != nil {
 			return 0, nil, fmt.Errorf("definition of entity %s: %w", e.Name, err)
 		}
 		version = max(version, r.Stamp.Rev)
@@ -99,8 +102,9 @@ func definitions(entities, fields []*Record) (version Rev, list []*Entity, err e
 		list = append(list, e)
 	}
 	for _, r := range fields {
-		f := &Field{ID: FieldID(r.Value(MetaNumber).Int()), Name: r.Value(MetaName).Str()}
-		if err := json.Unmarshal([]byte(r.Value(MetaDefinition).Str()), f); err != nil {
+		f, err := parsedFields.parse(r.Value(MetaDefinition).Str())
+		f.ID, f.Name = FieldID(r.Value(MetaNumber).Int()), r.Value(MetaName).Str()
+		if err != nil {
 			return 0, nil, fmt.Errorf("definition of field %s: %w", f.Name, err)
 		}
 		k, ok := ParseKind(f.KindName)
@@ -113,4 +117,39 @@ func definitions(entities, fields []*Record) (version Rev, list []*Entity, err e
 		e.Fields = append(e.Fields, f)
 	}
 	return version, list, nil
+}
+
+// A change to one field, rule or permission rebuilds the whole schema inside the store's write
+// transaction. Parsing the unchanged definitions again would be most of that time.
+var (
+	parsedEntities definitionCache[Entity]
+	parsedFields   definitionCache[Field]
+)
+
+// maxCachedDefinitions is the size at which a definitionCache is emptied.
+const maxCachedDefinitions = 4096
+
+// A definitionCache holds parsed definitions by their JSON text. The zero value is ready to use.
+type definitionCache[T any] struct {
+	mu     sync.Mutex
+	byText map[string]T
+}
+
+// parse returns a shallow copy of the definition, never nil. Its slices and maps are shared
+// between schemas and must not be modified.
+func (c *definitionCache[T]) parse(text string) (*T, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	v, ok := c.byText[text]
+	if ok {
+		return &v, nil
+	}
+	if err := json.Unmarshal([]byte(text), &v); err != nil {
+		return &v, err
+	}
+	if c.byText == nil || len(c.byText) >= maxCachedDefinitions {
+		c.byText = map[string]T{}
+	}
+	c.byText[strings.Clone(text)] = v
+	return &v, nil
 }
