@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -216,11 +217,12 @@ func indexesLayout(e *crm.Entity) string {
 }
 
 func indexLayout(e *crm.Entity, x crm.Index) string {
-	b := fmt.Appendf(nil, "index %d", x.ID)
+	s := "index " + strconv.Itoa(int(x.ID))
 	for _, name := range x.Fields {
-		b = fmt.Appendf(b, " %d:%s", e.Field(name).ID, e.Field(name).Kind)
+		f := e.Field(name)
+		s += " " + strconv.Itoa(int(f.ID)) + ":" + f.Kind.String()
 	}
-	return string(b)
+	return s
 }
 
 func wordLayout(e *crm.Entity) string {
