@@ -25,6 +25,9 @@ func isPrefixLast(h *History) error {
 	return last(h.Positions, func(p Position) error { return p.digestsHold(h) })
 }
 
+// emptyDigest is the digest of a territory without records.
+var emptyDigest = store.DigestOf(&[store.DigestBuckets]store.Bucket{})
+
 func (p Position) digestsHold(h *History) error {
 	if p.Digests == nil || p.Rev == 0 {
 		return nil
@@ -34,9 +37,8 @@ func (p Position) digestsHold(h *History) error {
 		return fmt.Errorf("%s is at rev %d of timeline %d, and there is no such", h.name(p.Disk), p.Rev, p.Timeline)
 	}
 	g := t.right(h.Sites[p.Disk.Node].Site, p.Rev)
-	empty := store.DigestOf(&[store.DigestBuckets]store.Bucket{})
 	for _, territory := range slices.Sorted(maps.Keys(p.Digests)) {
-		want := empty
+		want := emptyDigest
 		if g.holds(territory) {
 			want = t.Digest(territory, p.Rev)
 		}
@@ -45,7 +47,7 @@ func (p Position) digestsHold(h *History) error {
 		}
 	}
 	for _, territory := range append(g.granted, crm.Shared) {
-		if _, held := p.Digests[territory]; !held && t.Digest(territory, p.Rev) != empty {
+		if _, held := p.Digests[territory]; !held && t.Digest(territory, p.Rev) != emptyDigest {
 			return fmt.Errorf("%s %s holds nothing of territory %d at rev %d", h.name(p.Disk), when(p.At), territory, p.Rev)
 		}
 	}
