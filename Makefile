@@ -9,8 +9,11 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 export GOFLAGS += -trimpath
 export CGO_ENABLED = 0
 
+# Tests sync files thousands of times, which is much faster in memory. Tests of disk faults mount their own disks.
+# /dev/shm is used if TMPDIR is not set, 8 GB are free there, and it allows programs to run.
+IN_MEMORY := $(if $(TMPDIR),,$(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e9 && !/noexec/ { print "TMPDIR=/dev/shm"; exit }'))
 # Tests create many short-lived clusters, so less frequent garbage collection saves time. `make vet` runs vet.
-GOTEST = GOGC=400 $(GO) test -vet=off
+GOTEST = $(IN_MEMORY) GOGC=400 $(GO) test -vet=off
 # Every build tag in the repository, for vet and staticcheck.
 TAGS = grafana
 # Packages with tests that need real processes, root or other programs.
@@ -68,7 +71,7 @@ test: web
 test-smoke: build
 	$(WITH_BINARY) $(GOTEST) -count 1 -run '^TestKill_Leader$$' ./test/e2e
 	$(GOTEST) -count 1 -run '^(TestSeeds|TestFixedSeeds)$$' ./test/sim -seed 1 -seeds 20
-	cd web && $(WITH_BINARY) npm run test:browser -- --tags-filter smoke
+	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- --tags-filter smoke
 
 test-e2e: e2e-programs test-web
 	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 30m $(E2E_PACKAGES)
@@ -83,7 +86,7 @@ test-all: test-e2e
 
 # The browser tests: Chromium against a cluster of their own.
 test-web: build
-	cd web && $(WITH_BINARY) npm run test:browser
+	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser
 
 # Tests skip themselves when their program is missing, so check first: a green run must mean that they ran.
 e2e-programs:
@@ -99,7 +102,7 @@ e2e-programs:
 
 # Pictures of every main page, desktop and phone, light and dark, in web/screenshots.
 screenshots: build
-	cd web && SCREENSHOTS=screenshots $(WITH_BINARY) npm run test:browser -- test/pages.test.ts
+	cd web && SCREENSHOTS=screenshots $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- test/pages.test.ts
 
 # What docs/security.md promises, shown: sealed numbers that are on no disk, an erasure, rights by
 # every way and a leak that was put in, and a witness that was changed.
