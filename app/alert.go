@@ -117,14 +117,25 @@ func (rd *Reader) Opened(e *crm.Entity, rec *crm.Record) error {
 // codeSecret is the code of a notice about a secret in a text field.
 const codeSecret crm.Code = "secret_in_text"
 
-// A pasted is a password or key that an edit puts into a text field.
-type pasted struct {
+// A Secret is a password, key or card number that an edit puts into a text field.
+type Secret struct {
 	Subject
 	api.Warning
 }
 
-// pastedIn finds the secrets in texts that people enter.
-func pastedIn(schema *crm.Schema, ops []crm.Op) (out []pasted) {
+// ReportSecrets adds a notice about each secret to the caller's review queue, and returns the warnings.
+func (a *App) ReportSecrets(c Caller, secrets []Secret) (warnings []api.Warning) {
+	for _, s := range secrets {
+		warnings = append(warnings, s.Warning)
+		if access.Asks(c.Actor) {
+			a.alert(crm.KindNotice, c.Actor, s.Entity.Name, s.ID, codeSecret, s.Message)
+		}
+	}
+	return warnings
+}
+
+// FindSecrets returns the secrets in the text fields that ops set.
+func FindSecrets(schema *crm.Schema, ops []crm.Op) (out []Secret) {
 	for _, op := range ops {
 		e := schema.EntityByID(op.Entity)
 		if e == nil || e.System {
@@ -136,7 +147,7 @@ func pastedIn(schema *crm.Schema, ops []crm.Op) (out []pasted) {
 				continue
 			}
 			for _, kind := range anomaly.Secrets(c.Value.Str()) {
-				out = append(out, pasted{Subject{e, op.Record}, api.Warning{Field: f.Name,
+				out = append(out, Secret{Subject{e, op.Record}, api.Warning{Field: f.Name,
 					Message: f.Label + " of this " + e.Label + " holds what looks like " + kind + ". Everybody sees it who sees the record, and its history keeps it: take it out, and have it replaced where it is valid"}})
 			}
 		}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
-	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -16,7 +15,7 @@ import (
 type Edit struct {
 	crm.Request
 
-	pasted []pasted
+	secrets []Secret
 }
 
 // A Subject is a record that an edit is about.
@@ -90,12 +89,7 @@ func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, erro
 		return Written{}, nil, err
 	}
 	out := Written{Written: Receipt(receipt), Created: receipt.Result.Created, TimedOut: c.Wait > 0 && !decided}
-	for _, p := range ed.pasted {
-		out.Warnings = append(out.Warnings, p.Warning)
-		if access.Asks(c.Actor) {
-			c.App.alert(crm.KindNotice, c.Actor, p.Entity.Name, p.ID, codeSecret, p.Message)
-		}
-	}
+	out.Warnings = c.App.ReportSecrets(c.Caller, ed.secrets)
 	var shown []Subject
 	err = c.ReadAt(ctx, Local, func(rd *Reader) error {
 		enc := Encoder{Reader: rd}
@@ -182,7 +176,7 @@ func (c *Call) builder(ctx context.Context, ed *Edit, fill Filler) (Builder, err
 			return err
 		}
 		c.Cost(costOp * len(ed.Ops))
-		ed.pasted = pastedIn(rd.Schema(), ed.Ops)
+		ed.secrets = FindSecrets(rd.Schema(), ed.Ops)
 		*req = ed.Request
 		return nil
 	}, err

@@ -218,6 +218,16 @@ func testMassAsSalesUser(t *testing.T, master, branch *running) {
 	wantMass(t, job, api.JobDone, api.Counts{Updated: 2, Failed: 1}, "S002 forbidden")
 	wantMass(t, runMass(t, ana, undoOf(job)), api.JobDone, api.Counts{Updated: 2})
 	wantCount(t, branch, "account", m.Filter+` && updated_by == "ana@example.com"`, 2)
+
+	m.Verb, m.Filter, m.Set = api.MassPatch, m.Filter+` && name != "S002"`, rawSet("description", "AKIA"+"IOSFODNN7EXAMPLE")
+	wantMass(t, runMass(t, ana, m), api.JobDone, api.Counts{Updated: 2})
+	eventually(t, func() error {
+		notices, err := ana.Attention(ctx, client.Watch{Kind: crm.KindNotice})
+		if err == nil && (len(notices.Items) != 1 || !strings.Contains(notices.Items[0].Message, "an AWS access key")) {
+			err = fmt.Errorf("notices: %+v; want one about the key", notices.Items)
+		}
+		return err
+	})
 }
 
 // massService runs another job service on the branch, in dir. before is called before each commit.

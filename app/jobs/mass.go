@@ -35,6 +35,7 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 		}
 	}
 	var plan *mass.Plan
+	var secrets []app.Secret
 	_, err := j.cfg.App.Read(ctx, c, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		if plan, err = mass.Select(rd, req, j.cfg.App.NewID()); err != nil {
 			return err
@@ -45,7 +46,8 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 				return cmp.Or(err, stale)
 			}
 		}
-		return nil
+		secrets, err = plan.Secrets(rd.Schema())
+		return err
 	})
 	if err != nil {
 		return api.Job{}, err
@@ -54,7 +56,11 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	if about.Matched > 0 || req.Verb == api.MassUndo {
 		about.MassUpdate = plan.ID.String()
 	}
-	return j.create("start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: about}, func(job *api.Job) error { return j.savePlan(job.ID, plan) })
+	job, err := j.create("start mass update", c, api.Job{State: api.JobWaiting, Actor: c.Actor, Mass: about}, func(job *api.Job) error { return j.savePlan(job.ID, plan) })
+	if err == nil {
+		j.cfg.App.ReportSecrets(c, secrets)
+	}
+	return job, err
 }
 
 // savePlan does not encrypt the file: a plan has no value of an encrypted field, and a branch that

@@ -289,6 +289,19 @@ func (p *Plan) ChangesPrivileges(rd *store.Reader) (found bool, err error) {
 	return found, err
 }
 
+// Secrets returns the secrets that the plan puts into text fields. Every record gets the same values,
+// so they are listed for the first record only.
+func (p *Plan) Secrets(schema *crm.Schema) ([]app.Secret, error) {
+	if p.Request.Verb != api.MassPatch || len(p.Targets) == 0 {
+		return nil, nil
+	}
+	c, err := parse(schema, p.Request)
+	for i := range c.ops {
+		c.ops[i].Record = p.Targets[0].Record
+	}
+	return app.FindSecrets(schema, c.ops), err
+}
+
 // Bounds of what is reported about single records.
 const (
 	maxExamples = 5
