@@ -24,7 +24,7 @@ RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./int
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build packages image web demo test test-smoke test-e2e test-all test-web e2e-programs screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
+.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
 
 all: check test
 
@@ -77,12 +77,16 @@ test-e2e: e2e-programs test-web
 	$(WITH_BINARY) $(GOTEST) -count 1 -timeout 30m $(E2E_PACKAGES)
 	cd test/oidc && $(GOTEST) -count 1 ./...
 
-# Every test. The packages that test-e2e leaves out include the mutants. Each commit gets its own simulator seeds.
-test-all: test-e2e
+# Every test. Each commit gets its own simulator seeds. The simulator does not depend on the clock,
+# so it runs at low priority while the other tests wait for processes and timeouts.
+test-all: e2e-programs build
+	nice -n 19 $(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300 & \
+	$(MAKE) test-e2e test-slow race; status=$$?; wait $$! && exit $$status
+
+# The packages that test-e2e leaves out, without -short. They include the mutants.
+test-slow: web
 	cd web && npm test
 	$(GOTEST) -timeout 45m $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
-	$(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300
-	$(MAKE) race
 
 # The browser tests: Chromium against a cluster of their own.
 test-web: build
