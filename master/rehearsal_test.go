@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -176,8 +177,8 @@ func (c *crashSite) rejectsPoison(t *testing.T, poison []crm.Seq) {
 func TestRehearsal_ALateDecisionIsBlamedToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, w := newCrashSite(t), first()
-		ended := 0
-		r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(error) { ended++ })
+		var ended atomic.Int32 // written by the timer's goroutine
+		r, err := openRehearsal(c.dir, c.data, &syncserver.Rosters{}, slog.New(slog.DiscardHandler), func(error) { ended.Add(1) })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -191,8 +192,8 @@ func TestRehearsal_ALateDecisionIsBlamedToo(t *testing.T) {
 			wantCode(t, err, crm.CodeUnavailable)
 			s.First, s.Mutations = 2, s.Mutations[len(s.Mutations)-1:]
 		}
-		if ended != 1 {
-			t.Errorf("the process was ended %d times", ended)
+		if n := ended.Load(); n != 1 {
+			t.Errorf("the process was ended %d times", n)
 		}
 		if err := r.close(); err != nil {
 			t.Fatal(err)
