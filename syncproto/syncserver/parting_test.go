@@ -124,10 +124,12 @@ func TestParting_LeavesItsWorkToTheNewerSession(t *testing.T) {
 			t.Errorf("%d pushes of the older session were logged, want the one that was on its way", n)
 		}
 
-		s.office(inTerritory(s.account("one"), "north"))
-		synctest.Wait()
-		s.office(inTerritory(s.account("another"), "north")) // nobody takes it
-		synctest.Wait()
+		for _, name := range []string{"one", "another"} { // nobody takes the second batch
+			s.mu.Lock()
+			s.office(inTerritory(s.account(name), "north"))
+			s.mu.Unlock()
+			synctest.Wait()
+		}
 		start := time.Now()
 		come(1)
 		for range newer.batches {
