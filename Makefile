@@ -21,6 +21,8 @@ E2E_PACKAGES = ./test/e2e ./test/lossyfs ./internal/backup ./configs/monitoring 
 E2E_PROGRAMS = chromium prometheus promtool minio nft ip tc
 # Packages whose goroutines share state.
 RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
+# Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.
+SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Around|Clone|Feed|FSM|Grants|Intake|Outcomes|Repair|Salvage|Talk|Tree)_
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
@@ -83,10 +85,10 @@ test-all: e2e-programs build
 	nice -n 19 $(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300 & \
 	$(MAKE) test-e2e test-slow race; status=$$?; wait $$! && exit $$status
 
-# The packages that test-e2e leaves out, without -short. They include the mutants.
+# The packages that test-e2e leaves out, without -short. They include the mutants. `make sim` runs the skipped tests.
 test-slow: web
 	cd web && npm test
-	$(GOTEST) -timeout 45m $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
+	$(GOTEST) -timeout 45m -skip '^Test(Seeds|FixedSeeds|Histories)$$' $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
 
 # The browser tests: Chromium against a cluster of their own.
 test-web: build
@@ -137,7 +139,7 @@ dashboards:
 
 # The race detector needs cgo, and so a C compiler.
 race:
-	CGO_ENABLED=1 $(GOTEST) -race -short -timeout 30m $(RACE_PACKAGES)
+	CGO_ENABLED=1 $(GOTEST) -race -short -timeout 30m -skip '$(SEQUENTIAL_TESTS)' $(RACE_PACKAGES)
 
 # Every bug that is put in on purpose must be noticed.
 mutants:
