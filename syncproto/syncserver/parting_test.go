@@ -120,16 +120,15 @@ func TestParting_LeavesItsWorkToTheNewerSession(t *testing.T) {
 		}
 		newer := come(1)
 		time.Sleep(10 * time.Second)
+		synctest.Wait() // orders the session's writes to the fixture before what follows
 		if n := s.index - entries; n != 1 {
 			t.Errorf("%d pushes of the older session were logged, want the one that was on its way", n)
 		}
 
-		for _, name := range []string{"one", "another"} { // nobody takes the second batch
-			s.mu.Lock()
-			s.office(inTerritory(s.account(name), "north"))
-			s.mu.Unlock()
-			synctest.Wait()
-		}
+		s.office(inTerritory(s.account("one"), "north"))
+		synctest.Wait()
+		s.office(inTerritory(s.account("another"), "north")) // nobody takes it
+		synctest.Wait()
 		start := time.Now()
 		come(1)
 		for range newer.batches {
