@@ -81,8 +81,8 @@ test-e2e: e2e-programs test-web
 
 # Every test. Each commit gets its own simulator seeds. The simulator does not depend on the clock,
 # so it runs at low priority while the other tests wait for processes and timeouts.
-test-all: e2e-programs build
-	nice -n 19 $(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300 & \
+test-all: e2e-programs
+	nice -n 19 $(MAKE) sim SEED=$$((0x$$(git rev-parse HEAD | cut -c1-8))) SEEDS=300 HISTORIES=10 & \
 	$(MAKE) test-e2e test-slow race; status=$$?; wait $$! && exit $$status
 
 # The packages that test-e2e leaves out, without -short. They include the mutants. `make sim` runs the skipped tests.
@@ -137,9 +137,9 @@ layers:
 dashboards:
 	$(GOTEST) -tags grafana ./configs/grafana/gen
 
-# The race detector needs cgo, and so a C compiler.
+# The race detector needs cgo, and so a C compiler. Instrumenting bbolt as well would add about a third to the time.
 race:
-	CGO_ENABLED=1 $(GOTEST) -race -short -timeout 30m -skip '$(SEQUENTIAL_TESTS)' $(RACE_PACKAGES)
+	CGO_ENABLED=1 $(GOTEST) -race -gcflags='go.etcd.io/bbolt/...=-race=false' -short -timeout 30m -skip '$(SEQUENTIAL_TESTS)' $(RACE_PACKAGES)
 
 # Every bug that is put in on purpose must be noticed.
 mutants:
