@@ -15,6 +15,7 @@ var (
 	seeds  = flag.Int("seeds", 10, "how many of them are played")
 	events = flag.Bool("events", false, "print every event of the seeds; use it with one")
 	logs   = flag.Bool("nodelog", false, "print what nodes log; use it with one seed")
+	shrink = flag.Int("shrink", 3, "how many failing seeds to shrink; each takes minutes")
 	out    = flag.String("out", "", "directory for the scripts of failing seeds; the system's for temporary files if empty")
 )
 
@@ -39,7 +40,7 @@ func TestSeeds(t *testing.T) {
 	fmt.Print(s)
 	for i, r := range s.Failed {
 		t.Errorf("seed %d: %v", r.Script.Seed, r.Err)
-		if i < 3 && !*events {
+		if i < *shrink && !*events {
 			short, why := Shrink(r.Script, r.Err, DefaultEffort, func(s *Script) error { return mustPlay(t, tpl, s).Err })
 			t.Errorf("%d of %d steps are enough; they are in %s too:\n%s", len(short.Steps), len(r.Script.Steps), writeFailure(t, short, why), short)
 		}
