@@ -228,9 +228,11 @@ func (d *decider) record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return r, nil
 }
 
-// edit makes r a working copy and stamps it.
+// edit returns the working copy of r, stamped. r may have been read before that copy was made.
 func (d *decider) edit(r *crm.Record) *crm.Record {
-	if d.work[r.ID] == nil {
+	if w := d.work[r.ID]; w != nil {
+		r = w
+	} else {
 		d.was = append(d.was, r)
 		r = r.Clone()
 		d.work[r.ID] = r

@@ -133,9 +133,13 @@ func (b *book) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...crm.Op) 
 	if err != nil {
 		tb.Fatal(err)
 	}
+	before := b.encoded()
 	d, err := Decide(b, back, env)
 	if err != nil {
 		tb.Fatal(err)
+	}
+	if !maps.Equal(before, b.encoded()) {
+		tb.Fatal("Decide changed a record of its View")
 	}
 	for _, w := range d.Writes {
 		again, err := crm.DecodeRecord(w.Entity, w.ID, crm.AppendRecord(nil, w))
@@ -148,6 +152,14 @@ func (b *book) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...crm.Op) 
 		b.refused[r.Record] = r.Attention
 	}
 	return d
+}
+
+func (b *book) encoded() map[crm.RecordID]string {
+	out := make(map[crm.RecordID]string, len(b.records))
+	for id, r := range b.records {
+		out[id] = string(crm.AppendRecord(nil, r))
+	}
+	return out
 }
 
 func create(e crm.EntityID, id crm.RecordID, cells ...crm.Input) crm.Op {

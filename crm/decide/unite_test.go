@@ -389,6 +389,24 @@ func TestMerge_WhatIsUnderAnAccountGoesBack(t *testing.T) {
 	}
 }
 
+// An undo may move its own merge record before it marks the merge as undone: here the
+// record that stays returns to its territory and takes everything under it along.
+func TestMerge_UndoThatMovesItsMergeRecord(t *testing.T) {
+	b := newBook(t)
+	want(t, b.decideIn(t, 1, atMerge(10), create(16, rid(1), txt(16, "North"), txt(17, "north"))), crm.Accepted, "")
+	want(t, b.decideIn(t, 1, atMerge(10), create(16, rid(2), txt(16, "South"), txt(17, "south"))), crm.Accepted, "")
+	want(t, b.decideIn(t, 1, atMerge(100), patch(16, rid(1), b.rev, txt(17, "south")), crm.MergeOp(16, rid(2), rid(1), crm.Token{Rev: b.rev})), crm.Accepted, "")
+	want(t, b.part(t, 2), crm.Accepted, "")
+
+	merge := b.records[crm.MergeID(16, rid(2))]
+	if status := merge.Value(crm.MergeStatus).Str(); status != crm.StatusUndone || merge.Territory != north {
+		t.Errorf("the merge record is %s in territory %d, want undone in %d", status, merge.Territory, north)
+	}
+	if name := merge.Value(crm.GoneCells + 16); !name.IsNull() {
+		t.Errorf("the merge record still holds the name %s", name)
+	}
+}
+
 // always is a Matcher that finds one record, beyond doubt.
 type always struct{ id crm.RecordID }
 
