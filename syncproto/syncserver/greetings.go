@@ -42,9 +42,18 @@ func (g *greetings) overtaken(h *syncproto.Hello, thawed bool, now time.Time) bo
 	return false
 }
 
+// editedSince reports whether the node's last decided edit is recent and was made after
+// the Hello was sent. Unlike greetings, that is known to every master, so it holds across
+// a leader change. It misses a Hello if the node's clock is ahead by more than the time
+// between the two.
+func (s Standing) editedSince(h *syncproto.Hello, now time.Time) bool {
+	edited := s.State.LastHLC.Millis()
+	return !s.Thawed() && h.Sent < edited && now.Sub(time.UnixMilli(edited)).Abs() < heldUp
+}
+
 // Judge judges a Hello by what this node has decided, which must be the newest
-// state: see [Standing.Judge]. A Hello that was overtaken says how the disk was
-// when it was sent. By that it would pass for an old copy, and the admission of
+// state: see [Standing.Judge]. A Hello that a later one or an edit has overtaken says how
+// the disk was when it was sent. By that it would pass for an old copy, and the admission of
 // another disk would fence the node; so nothing is done about it, and the error
 // has code stale. A disk that was never admitted cannot be mistaken so.
 func (s *Server) Judge(h *syncproto.Hello) (Standing, Judgement, error) {
@@ -53,10 +62,11 @@ func (s *Server) Judge(h *syncproto.Hello) (Standing, Judgement, error) {
 		return st, Judgement{}, err
 	}
 	j := st.Judge(h)
-	late := s.greetings.overtaken(h, st.Thawed(), s.cfg.Now())
+	now := s.cfg.Now()
+	late := s.greetings.overtaken(h, st.Thawed(), now) || st.editedSince(h, now)
 	if late && h.Incarnation != 0 && (j.Admit != "" || j.Freeze != "") {
 		return st, Judgement{}, &crm.Error{Code: crm.CodeStale, Op: "connect", Item: fmt.Sprintf("node %d", h.Node),
-			Message: "the node has introduced itself again since; it need not do anything"}
+			Message: "the node has connected or made an edit since it sent this request; it retries by itself"}
 	}
 	return st, j, nil
 }

@@ -36,6 +36,31 @@ func TestHello_HeldUpOnItsWay(t *testing.T) {
 	}
 }
 
+// A new leader has not seen the later Hello. It recognizes the delayed one by the edit
+// that the node made after it.
+func TestHello_DelayedAcrossALeaderChange(t *testing.T) {
+	w := newWorld(t)
+	w.must(w.connect())
+	w.must(w.pass(time.Second))
+	old, err := w.branch.Hello()
+	w.must(err)
+	w.must(w.pass(time.Second))
+	w.commit(w.create(catalog.Account, accName, crm.TextValue("two"), accTerr, crm.TextValue("north")))
+	w.must(w.pass(time.Second))
+	w.hangUp()
+	w.server()
+
+	if f := w.judge(old); f.Kind() != syncproto.KindBusy {
+		t.Errorf("the delayed Hello is answered with %T %+v", f, f)
+	}
+	rolledBack := *old
+	rolledBack.Sent = w.clock.UnixMilli()
+	f := w.judge(&rolledBack)
+	if welcome, ok := f.(*syncproto.Welcome); !ok || welcome.Incarnation != old.Incarnation+1 {
+		t.Errorf("a disk that was rolled back is answered with %T %+v", f, f)
+	}
+}
+
 // TestHello_OfAnotherClock: two disks bear one node's number, and the clock of the one
 // that is thawed is far behind the other one's. It is let in at once.
 func TestHello_OfAnotherClock(t *testing.T) {
