@@ -225,12 +225,14 @@ func (f *Feed) begin(t crm.TerritoryID, granted, head, kept crm.Rev) *way {
 	// follows from the Cursor and the grant alone, or if the Hello asks for it.
 	whole := f.cursor == 0 || granted > f.cursor || f.resend[t]
 	w := &way{grant: granted, whole: whole || f.cursor < kept}
+	// The staged parts hold no record in a state that was replaced at or below this Rev.
+	current := max(f.cursor, f.resume)
 	switch {
 	case !w.whole && !f.wants[t].IsEmpty():
 		w.mend = f.wants[t] // from the beginning
 	case !w.whole:
-		w.at = atEnd(max(f.cursor, f.resume))
-	case whole && f.staged && f.resume >= granted && f.resume >= kept:
+		w.at = atEnd(current)
+	case whole && f.staged && current >= granted && current >= kept:
 		w.at = atEnd(f.resume) // the parts up to there were read after the grant
 	case !f.staged:
 		w.skip = head

@@ -7,7 +7,10 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/master"
+	"github.com/tradepost-crm/tradepost/store"
 	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
 // A site that loses a territory, or gets it anew, in the middle of a catch-up ends
@@ -46,6 +49,27 @@ func TestGrants_ChangeAmidACatchUp(t *testing.T) {
 			g.equal()
 		})
 	}
+}
+
+// A replica that fetches a territory again, as after a restore of the masters, resumes
+// after a disconnect even if it has not yet reached the Rev of its grant or of the last trim.
+func TestFeed_ResumesAWholeTerritoryBelowTheCursor(t *testing.T) {
+	g := newGranted(t, "north")
+	staged := g.fsm.Head() - 10 // the last ten accounts are missing
+	g.grant("south")
+	g.grant("north", "south")
+	g.apply(master.TrimEntry{Rev: g.fsm.Head()})
+
+	g.must(g.fsm.DB().View(func(tx *store.Tx) error {
+		north, _, err := tx.TerritoryByCode("north")
+		g.must(err)
+		h := &syncproto.Hello{Node: crm.NodeID(g.id.Node), Cursor: g.fsm.Head(), Staged: staged, Resend: []crm.TerritoryID{north}}
+		b, err := syncserver.NewFeed(new(syncserver.Rosters), g.id.Site, h, &syncproto.Welcome{}).Next(tx)
+		if err == nil && len(b.Items) != 10 {
+			t.Errorf("the feed resumes with %d records, want 10", len(b.Items))
+		}
+		return err
+	}))
 }
 
 // A granted is a world whose branch holds north and south, and has accounts in
