@@ -29,7 +29,7 @@ func (b *bench) measureHistories(context.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := t.Sweep(1, b.seeds, size, sim.Options{})
+	s, err := t.Sweep(1, b.seeds, size, sim.Options{}, func(*sim.Result) {})
 	if err != nil {
 		return err
 	}

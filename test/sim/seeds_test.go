@@ -33,16 +33,15 @@ func TestSeeds(t *testing.T) {
 	if *logs {
 		o.Log = os.Stdout
 	}
-	s, err := tpl.Sweep(*seed, *seeds, DefaultSize, o)
+	s, err := tpl.Sweep(*seed, *seeds, DefaultSize, o, func(r *Result) { t.Errorf("seed %d: %v", r.Script.Seed, r.Err) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	fmt.Print(s)
 	for i, r := range s.Failed {
-		t.Errorf("seed %d: %v", r.Script.Seed, r.Err)
 		if i < *shrink && !*events {
 			short, why := Shrink(r.Script, r.Err, DefaultEffort, func(s *Script) error { return mustPlay(t, tpl, s).Err })
-			t.Errorf("%d of %d steps are enough; they are in %s too:\n%s", len(short.Steps), len(r.Script.Steps), writeFailure(t, short, why), short)
+			t.Errorf("seed %d: %d of %d steps are enough; they are in %s too:\n%s", r.Script.Seed, len(short.Steps), len(r.Script.Steps), writeFailure(t, short, why), short)
 		}
 	}
 }

@@ -27,8 +27,9 @@ type Sweep struct {
 }
 
 // Sweep plays the seeds from first on, as many at once as there are processors:
-// each world has a goroutine to itself.
-func (t *Template) Sweep(first uint64, seeds int, size Size, o Options) (*Sweep, error) {
+// each world has a goroutine to itself. It calls failed from that goroutine as soon
+// as a seed fails.
+func (t *Template) Sweep(first uint64, seeds int, size Size, o Options, failed func(*Result)) (*Sweep, error) {
 	start := time.Now()
 	results, errs := make([]*Result, seeds), make([]error, seeds)
 	next := make(chan int)
@@ -37,7 +38,11 @@ func (t *Template) Sweep(first uint64, seeds int, size Size, o Options) (*Sweep,
 		wg.Go(func() {
 			for i := range next {
 				results[i], errs[i] = t.Play(Generate(first+uint64(i), size), o)
-				if r := results[i]; r != nil && r.Err == nil {
+				switch r := results[i]; {
+				case r == nil:
+				case r.Err != nil:
+					failed(r)
+				default:
 					r.History = nil // it is large, and nothing is wrong with it
 				}
 			}
