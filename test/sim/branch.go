@@ -149,18 +149,24 @@ func (b *branchNode) dial(to string, retry bool) {
 		}
 	})
 	b.w.net.Dial(b.name, to, func(e *end, err error) {
-		if !b.up || b.life != life || !fresh() {
+		abandon := func() {
 			if e != nil {
 				e.Close()
 			}
+		}
+		if !b.up || b.life != life {
+			abandon()
 			return
 		}
 		b.resume(life, func() {
-			if err != nil {
+			switch {
+			case !fresh(): // checked here because the timeout may fire while the node is stalled
+				abandon()
+			case err != nil:
 				b.try(err)
-				return
+			default:
+				b.introduce(to, e, retry)
 			}
-			b.introduce(to, e, retry)
 		})
 	})
 }
