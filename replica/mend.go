@@ -203,7 +203,7 @@ func (r *Replica) tellCured(c *change) error {
 		return nil
 	}
 	for _, s := range c.cured {
-		took := r.cfg.Now().Sub(time.UnixMilli(s.since))
+		took := max(0, r.cfg.Now().Sub(time.UnixMilli(s.since))) // the clock may have been set back, and a counter panics if it decreases
 		n, records := c.buckets[s.territory].Len(), c.mended[s.territory]
 		r.change(func(l *link) { l.repaired, l.repairedRecords = l.repaired+1, l.repairedRecords+records })
 		r.cfg.Metrics.repaired.Inc()

@@ -487,6 +487,22 @@ func TestRepair_OneDamageHidesAnother(t *testing.T) {
 	}
 }
 
+func TestRepair_WhileTheClockIsSetBack(t *testing.T) {
+	m := newMender(t, 1)
+	a := m.someAccount()
+	m.tamper(func(tx *bolt.Tx) error { return live(tx, a.Entity).Put(a.ID[:], []byte("damaged")) })
+	if m.scrub() == 0 {
+		t.Fatal("the scrub found nothing")
+	}
+	m.clock = m.clock.Add(-time.Minute)
+	m.must(m.connect())
+	m.must(m.pass(time.Second))
+	m.equal()
+	if s := m.counter("tradepost_state_suspect_seconds_total"); s != 0 {
+		t.Errorf("the repair took %v s, want 0", s)
+	}
+}
+
 // A record that is damaged while another one is fetched again keeps the sums from
 // being made anew. They do not differ then, and the two buckets are fetched, not all.
 func TestRepair_WhileMoreIsDamaged(t *testing.T) {
