@@ -99,7 +99,7 @@ func (t *Tracer) post(ctx context.Context, batch []span) (rejected int, err erro
 	if resp.StatusCode/100 != 2 {
 		return 0, fmt.Errorf("export spans to %s: %s", url, resp.Status)
 	}
-	return min(rejectedIn(resp.Body), len(batch)), nil
+	return min(max(0, rejectedIn(resp.Body)), len(batch)), nil
 }
 
 // rejectedIn reads a good answer, which may be empty.

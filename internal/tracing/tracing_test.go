@@ -99,6 +99,7 @@ func TestExport_CountsWhatIsLost(t *testing.T) {
 	}{
 		{200, "", 3, 0, 0},
 		{200, `{"partialSuccess":{"rejectedSpans":"2"}}`, 3, 2, 0},
+		{200, `{"partialSuccess":{"rejectedSpans":"-2"}}`, 3, 0, 0},
 		{503, "", maxQueue + 10, maxQueue + 10, 1},
 	} {
 		collector := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
