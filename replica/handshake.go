@@ -174,7 +174,7 @@ func (r *Replica) compare(j *store.JTx, id *store.Identity, h *syncproto.Hello, 
 	switch {
 	case w.Incarnation != h.Incarnation:
 		return renumber(j, id, w, r.position())
-	case further && w.Incarnation == h.Incarnation && h.NextSeq == id.NextSeq:
+	case further && h.NextSeq != w.LastSeq+1: // this Hello did not show the fork
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.forked = w.LastSeq

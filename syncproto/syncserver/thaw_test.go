@@ -179,6 +179,28 @@ func TestAdmission_EditsAfterALostWelcome(t *testing.T) {
 	}
 }
 
+// A copy that takes an edit between its Hello and the Welcome still reports the fork.
+func TestFork_EditDuringTheHandshake(t *testing.T) {
+	w := newCounted(t)
+	copied := w.copyDisk()
+	w.add(1)
+	w.must(w.connect())
+	w.must(w.pump())
+	w.hangUp()
+
+	w.openOn(copied)
+	w.add(2)
+	h, err := w.branch.Hello()
+	w.must(err)
+	w.add(1)
+	if _, err := w.branch.Greeted(h, w.judge(h), w.clock); !replica.Again(err) {
+		t.Fatalf("the handshake ended with %v, want another Hello", err)
+	}
+	if err := w.greet(); crm.CodeOf(err) != crm.CodeFrozen || w.standing().State.Frozen == "" {
+		t.Errorf("the second handshake ended with %v, and the masters have %+v", err, w.standing().State)
+	}
+}
+
 // loseWelcome has the masters admit the branch's disk with an incarnation, of which it
 // does not hear.
 func (w *counted) loseWelcome(of crm.Incarnation) {
