@@ -24,6 +24,9 @@ type repairs struct {
 	number uint32                  // of the last Repair; 0: none was sent
 	wants  buckets                 // of it, until it was answered; nil: none waits for an answer
 	failed map[crm.TerritoryID]int // answers with buckets that did not cure
+	// sums holds the territories whose sums are needed after such an answer. Damage that is
+	// found meanwhile must not replace that request: fetching it alone would fail again.
+	sums map[crm.TerritoryID]bool
 }
 
 // ask returns what is to be asked for now, nil if nothing is: while the base is
@@ -66,9 +69,13 @@ func (p *pull) asks() bool {
 func (q *repairs) wanted(list []suspicion) buckets {
 	out := buckets{}
 	for _, s := range list {
-		out[s.territory] = s.buckets
-		if q.failed[s.territory] == maxTries-1 {
+		switch {
+		case q.failed[s.territory] == maxTries-1:
 			out[s.territory] = syncproto.AllBuckets()
+		case q.sums[s.territory]:
+			out[s.territory] = syncproto.BucketSet{}
+		default:
+			out[s.territory] = s.buckets
 		}
 	}
 	return out
@@ -107,10 +114,11 @@ func (p *pull) reject(d *divergence) error {
 // kept looks whether a batch that was kept has cured what it was asked to.
 func (p *pull) kept() error {
 	asked := p.repairs.wants
-	p.repairs.wants = nil
+	p.repairs.wants, p.repairs.sums = nil, nil
 	left := buckets{}
 	for _, s := range p.r.suspected() {
-		if _, ok := asked[s.territory]; ok {
+		// Buckets that were found after a request for sums have not been tried yet.
+		if set, ok := asked[s.territory]; ok && (!set.IsEmpty() || s.buckets.IsEmpty()) {
 			left[s.territory] = s.buckets
 			p.repairs.count(s.territory)
 		}
@@ -124,6 +132,7 @@ func (p *pull) kept() error {
 // fail counts the buckets that came and did not cure, and returns which they were.
 func (q *repairs) fail(found buckets) buckets {
 	failed := buckets{}
+	q.sums = nil
 	for t := range found {
 		if set := q.wants[t]; !set.IsEmpty() {
 			failed[t] = set
@@ -134,11 +143,16 @@ func (q *repairs) fail(found buckets) buckets {
 	return failed
 }
 
+// count notes that an answer did not cure a territory.
 func (q *repairs) count(t crm.TerritoryID) {
 	if q.failed == nil {
 		q.failed = map[crm.TerritoryID]int{}
 	}
+	if q.sums == nil {
+		q.sums = map[crm.TerritoryID]bool{}
+	}
 	q.failed[t]++
+	q.sums[t] = true
 }
 
 // retry has the sums of territories asked for that were not cured, or gives up.

@@ -505,37 +505,60 @@ func TestRepair_WhileTheClockIsSetBack(t *testing.T) {
 
 // A record that is damaged while another one is fetched again keeps the sums from
 // being made anew. They do not differ then, and the two buckets are fetched, not all.
+// That also holds if a read finds the first record again while the sums are requested.
 func TestRepair_WhileMoreIsDamaged(t *testing.T) {
-	m := newMender(t, 40)
-	flip := func(r *crm.Record) {
-		m.tamper(func(tx *bolt.Tx) error {
-			v := bytes.Clone(live(tx, r.Entity).Get(r.ID[:]))
-			v[len(v)-1] ^= 1
-			return live(tx, r.Entity).Put(r.ID[:], v)
-		})
-	}
-	a := m.someAccount()
-	flip(a)
-	m.forget()
-	if m.scrub() == 0 {
-		t.Fatal("the scrub found nothing")
-	}
-	var b *crm.Record
-	m.masters(func(tx *store.Tx) error {
-		for r, err := range tx.Scan(catalog.Account) {
-			if err != nil || tx.BucketOf(r.ID) != tx.BucketOf(a.ID) {
-				b = r.Clone()
-				return err
-			}
+	for _, read := range []bool{false, true} {
+		m := newMender(t, 40)
+		flip := func(r *crm.Record) {
+			m.tamper(func(tx *bolt.Tx) error {
+				v := bytes.Clone(live(tx, r.Entity).Get(r.ID[:]))
+				v[len(v)-1] ^= 1
+				return live(tx, r.Entity).Put(r.ID[:], v)
+			})
 		}
-		return nil
-	})
-	flip(b)
-	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.equal()
-	if n := m.mostBuckets(); n != 2 || m.alarms() != 1 {
-		t.Errorf("%d buckets are sent at once, %d alarms", n, m.alarms())
+		a := m.someAccount()
+		flip(a)
+		m.forget()
+		if m.scrub() == 0 {
+			t.Fatal("the scrub found nothing")
+		}
+		var b *crm.Record
+		m.masters(func(tx *store.Tx) error {
+			for r, err := range tx.Scan(catalog.Account) {
+				if err != nil || tx.BucketOf(r.ID) != tx.BucketOf(a.ID) {
+					b = r.Clone()
+					return err
+				}
+			}
+			return nil
+		})
+		flip(b)
+		m.watch(func(batch *syncproto.Batch) {
+			if read && len(batch.Sums) > 0 {
+				m.editDamaged(a)
+			}
+		})
+		m.must(m.connect())
+		m.must(m.pass(time.Second))
+		m.equal()
+		if n := m.mostBuckets(); n != 2 || m.alarms() != 1 {
+			t.Errorf("read %v: %d buckets are sent at once, %d alarms", read, n, m.alarms())
+		}
+	}
+}
+
+// editDamaged tries to edit a damaged record, and sends what the branch then requests.
+func (m *mender) editDamaged(r *crm.Record) {
+	m.t.Helper()
+	_, err := m.branch.Commit(m.t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{{Kind: crm.OpDelete, Entity: r.Entity, Record: r.ID}}})
+	if crm.CodeOf(err) != crm.CodeCorrupt {
+		m.t.Fatalf("the edit of a damaged record returned %v", err)
+	}
+	frames, err := m.up.Due()
+	m.must(err)
+	for _, f := range frames {
+		_, err := m.down.Hear(f)
+		m.must(err)
 	}
 }
 
