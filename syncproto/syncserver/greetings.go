@@ -14,6 +14,10 @@ import (
 // and its disk too, waits for so long.
 const heldUp = 5 * time.Minute
 
+// retryGap is the least time between a Hello and one that counts as its retry. Hellos
+// that a stalled node has held back arrive together.
+const retryGap = time.Second
+
 // Greetings are the newest Hello of each node that was judged here. The zero
 // value is ready; any goroutine may use it.
 type greetings struct {
@@ -26,29 +30,26 @@ type greeting struct {
 	at   time.Time
 }
 
-// overtaken reports whether a Hello that the node has sent later was judged
-// already. Else this one is the newest. After a thaw it may be of another disk than
-// those before, whose clock tells nothing about this one's.
-func (g *greetings) overtaken(h *syncproto.Hello, thawed bool, now time.Time) bool {
+// overtaken reports whether h may describe an earlier state of the node's disk, and
+// records h if it is the newest. After a thaw it may be of another disk than those
+// before, whose clock tells nothing about this one's.
+func (g *greetings) overtaken(h *syncproto.Hello, s Standing, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if was := g.newest[h.Node]; !thawed && h.Sent < was.sent && now.Sub(was.at) < heldUp {
+	was := g.newest[h.Node]
+	if !s.Thawed() && h.Sent < was.sent && now.Sub(was.at) < heldUp {
 		return true
 	}
 	if g.newest == nil {
 		g.newest = map[crm.NodeID]greeting{}
 	}
 	g.newest[h.Node] = greeting{h.Sent, now}
-	return false
-}
 
-// editedSince reports whether the node's last decided edit is recent and was made after
-// the Hello was sent. Unlike greetings, that is known to every master, so it holds across
-// a leader change. It misses a Hello if the node's clock is ahead by more than the time
-// between the two.
-func (s Standing) editedSince(h *syncproto.Hello, now time.Time) bool {
-	edited := s.State.LastHLC.Millis()
-	return !s.Thawed() && h.Sent < edited && now.Sub(time.UnixMilli(edited)).Abs() < heldUp
+	// A new leader has not seen the later Hello, but it knows the time of the node's last
+	// edit. A node with a slow clock looks the same, and is told apart by its retry.
+	edited := s.State.LastHLC.Time()
+	retry := was.at.After(edited) && h.Sent > was.sent && now.Sub(was.at) >= retryGap
+	return !s.Thawed() && h.Sent < edited.UnixMilli() && now.Sub(edited).Abs() < heldUp && !retry
 }
 
 // Judge judges a Hello by what this node has decided, which must be the newest
@@ -62,8 +63,7 @@ func (s *Server) Judge(h *syncproto.Hello) (Standing, Judgement, error) {
 		return st, Judgement{}, err
 	}
 	j := st.Judge(h)
-	now := s.cfg.Now()
-	late := s.greetings.overtaken(h, st.Thawed(), now) || st.editedSince(h, now)
+	late := s.greetings.overtaken(h, st, s.cfg.Now())
 	if late && h.Incarnation != 0 && (j.Admit != "" || j.Freeze != "") {
 		return st, Judgement{}, &crm.Error{Code: crm.CodeStale, Op: "connect", Item: fmt.Sprintf("node %d", h.Node),
 			Message: "the node has connected or made an edit since it sent this request; it retries by itself"}

@@ -61,6 +61,30 @@ func TestHello_DelayedAcrossALeaderChange(t *testing.T) {
 	}
 }
 
+// The Hello of a rolled-back disk with a slow clock looks delayed. Its retry is accepted.
+func TestHello_OfARolledBackDiskWithASlowClock(t *testing.T) {
+	w := newCounted(t)
+	old := w.copyDisk()
+	w.add(1)
+	w.must(w.connect())
+	w.must(w.pump())
+	w.hangUp()
+	w.server()
+	w.openOn(old)
+	for i, c := range []struct {
+		after time.Duration
+		want  syncproto.Kind
+	}{{time.Second, syncproto.KindBusy}, {time.Millisecond, syncproto.KindBusy}, {time.Second, syncproto.KindWelcome}} {
+		w.clock = w.clock.Add(c.after)
+		h, err := w.branch.Hello()
+		w.must(err)
+		h.Sent -= time.Hour.Milliseconds()
+		if got := w.judge(h).Kind(); got != c.want {
+			t.Errorf("Hello %d is answered with %s, want %s", i+1, got, c.want)
+		}
+	}
+}
+
 // TestHello_OfAnotherClock: two disks bear one node's number, and the clock of the one
 // that is thawed is far behind the other one's. It is let in at once.
 func TestHello_OfAnotherClock(t *testing.T) {
