@@ -33,20 +33,22 @@ func (p Purge) clean(h *History) error {
 }
 
 // reaches reports whether an op of an edit concerns one of the records that a node holds at
-// rev. That is the record that the op names or, if that one is merged, its survivor. It is
-// also any record of the entity into which a merge has put the edit's text: the text stays
-// in that record's history when the merge is undone. A merge record has no history.
+// rev. That is the record that the op names, or any record of the entity into which a merge
+// has put the edit's text: the text stays in that record's history when the merge is undone.
+// A record that is merged counts as held if its survivor is.
 func (t *Timeline) reaches(e EditID, op crm.Op, rev crm.Rev, held map[store.RecordKey]*crm.Record) bool {
-	k := recordOf(op)
-	if kept := t.standsFor(op, rev); !kept.IsZero() {
-		k.ID = kept
+	holder := func(k store.RecordKey) *crm.Record {
+		if kept := t.standsFor(crm.Op{Entity: k.Entity, Record: k.ID}, rev); !kept.IsZero() {
+			k.ID = kept
+		}
+		return held[k]
 	}
-	if held[k] != nil {
+	if holder(recordOf(op)) != nil {
 		return true
 	}
-	for ; t != nil; t, rev = t.parent, t.Begin {
-		for _, k := range t.keys[op.Entity] {
-			if r := held[k]; r != nil && !r.Merged() && slices.ContainsFunc(t.States[k], func(r *crm.Record) bool { return r.Stamp.Rev <= rev && hasText(r, e.Canary()) }) {
+	for line, upto := t, rev; line != nil; line, upto = line.parent, line.Begin {
+		for _, k := range line.keys[op.Entity] {
+			if r := holder(k); r != nil && !r.Merged() && slices.ContainsFunc(line.States[k], func(r *crm.Record) bool { return r.Stamp.Rev <= upto && hasText(r, e.Canary()) }) {
 				return true
 			}
 		}
