@@ -204,10 +204,11 @@ func TestCluster_RestartGoesOn(t *testing.T) {
 		r.kill(m)
 		r.start(m, 1)
 		r.leader()
-		r.waitFor("the restarted master to have replayed", func() bool { return m.ledger.head() >= before.Head })
+		// A restarted leader signs a new lease, which is one more edit.
+		r.waitFor("the replay and the new lease", func() bool { return m.ledger.head() > before.Head })
 		r.commit(m, createAccount(newID(), "after", "north"))
 		r.awaitHead(m)
-		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+1 || s.Head != before.Head+1 {
+		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+2 || s.Head != before.Head+2 {
 			t.Errorf("status %+v, before %+v", s, before)
 		}
 		// What was begun is not begun again, and until it is there nobody is let in.
@@ -221,8 +222,8 @@ func TestCluster_RestartGoesOn(t *testing.T) {
 		if err := errors.Join(m.Bootstrap(t.Context(), Initial{Catalogue: grown}), m.Ready()); err != nil {
 			t.Error(err)
 		}
-		if head := m.Status().Head; head != before.Head+2 {
-			t.Errorf("the head is %d, want %d: the rest of a request that was there in part", head, before.Head+2)
+		if head := m.Status().Head; head != before.Head+3 {
+			t.Errorf("the head is %d, want %d: the rest of a request that was there in part", head, before.Head+3)
 		}
 		if found, err := m.Check(t.Context()); err != nil || len(found) > 0 {
 			t.Errorf("check found %v, %v", found, err)
