@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -33,10 +35,24 @@ type branch struct {
 	stop func()
 }
 
+// seededReader is a repeatable source of jitter that is safe for concurrent use.
+// Tests count retries, and with real randomness any limit on that count fails now and then.
+type seededReader struct {
+	mu     sync.Mutex
+	source *rand.ChaCha8
+}
+
+func (r *seededReader) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.source.Read(p)
+}
+
 // open opens a branch without running it.
 func open(t *testing.T, m *scripted, dir string, edits ...func(*Config)) *branch {
 	t.Helper()
-	c := Config{Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaN}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} }}
+	c := Config{Dir: dir, ID: ID{Cluster: "acme", Site: lisbon, Node: replicaN}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} },
+		Rand: &seededReader{source: rand.NewChaCha8([32]byte{})}}
 	for _, edit := range edits {
 		edit(&c)
 	}
