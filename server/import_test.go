@@ -26,9 +26,14 @@ var accountRows = api.ImportSpec{Entity: "account"}
 // importCSV runs an import until it is no longer active.
 func importCSV(t *testing.T, j *jobs.Jobs, spec api.ImportSpec, content string) api.Job {
 	t.Helper()
-	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "test"}, strings.NewReader(content))
+	return importAs(t, j, "test", spec, content)
+}
+
+func importAs(t *testing.T, j *jobs.Jobs, actor string, spec api.ImportSpec, content string) api.Job {
+	t.Helper()
+	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: actor}, strings.NewReader(content))
 	must(t, err)
-	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "test"}, spec, false)
+	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: actor}, spec, false)
 	must(t, err)
 	job, err = j.Get(t.Context(), job.ID, time.Minute)
 	must(t, err)
@@ -189,6 +194,63 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	}
 }
 
+// addSalesUser returns the id of a new user of the branch, once the branch knows it.
+func addSalesUser(t *testing.T, master, branch *running, email string) string {
+	t.Helper()
+	user, err := master.api.Create(t.Context(), "user", api.Fields{"name": email, "email": email, "roles": []string{"sales"}, "site": "lisbon"}, decided)
+	must(t, err)
+	catchUp(t, branch)
+	return user.Item.ID
+}
+
+func catchUp(t *testing.T, branch *running) {
+	t.Helper()
+	eventually(t, func() error {
+		_, err := branch.bare().Read(t.Context(), crm.Demand{Level: crm.Leader}, func(*store.Reader) error { return nil })
+		return err
+	})
+}
+
+// The final counts reflect what changed at the master while the branch was offline: a role that
+// was revoked, and duplicates that the master merges.
+func TestImport_MasterChangedMeanwhile(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		eventually(t, branch.keys.Sealing)
+		bob := addSalesUser(t, master, branch, "bob@example.com")
+		master.stop()
+		waitConnected(t, branch, false)
+		revoked := importAs(t, branch.jobs, "bob@example.com", accountRows, "external_id,name\nB0,Birch\nB1,Beech\n")
+		rows := "external_id,name,email\nBR9,Gemini Ltd,g@gemini.example\nSAME,Sapling,\nNEW,Nutmeg,\n"
+		merged := importCSV(t, branch.jobs, accountRows, rows)
+		wantJob(t, branch.jobs, merged, api.JobPending, api.Counts{Created: 3, Pending: 3})
+		branch.stop()
+
+		master = run(t, master.set)
+		eventually(t, master.bare().Ready)
+		_, err := master.api.Patch(t.Context(), "user", bob, "", api.Fields{"roles": []string{"service"}}, decided)
+		must(t, err)
+		for _, f := range []api.Fields{{"external_id": "HQ9", "name": "Gemini Ltd", "email": "g@gemini.example"}, {"external_id": "SAME", "name": "Sapling"}} {
+			f["territory"] = "iberia"
+			_, err = master.api.Create(t.Context(), "account", f, decided)
+			must(t, err)
+		}
+		j := run(t, branch.set).jobs
+		wantJob(t, j, finished(t, j, revoked.ID), api.JobDone, api.Counts{Failed: 2}, "2 forbidden", "3 forbidden")
+		wantJob(t, j, finished(t, j, merged.ID), api.JobDone, api.Counts{Created: 1, Updated: 2, Partial: 1}, "2 duplicate_key")
+		got := master.accountNames(t, "")
+		delete(got, "") // the account of newPair
+		if diff := cmp.Diff(map[string]string{"HQ9": "Gemini Ltd", "SAME": "Sapling", "NEW": "Nutmeg"}, got); diff != "" {
+			t.Error(diff)
+		}
+		again := importCSV(t, j, accountRows, rows)
+		wantJob(t, j, again, api.JobDone, api.Counts{Unchanged: 2, Failed: 1}, "2 deleted")
+		if len(again.First) != 1 || !strings.Contains(again.First[0].Error, "was merged") {
+			t.Errorf("second import: %+v", again.First)
+		}
+	})
+}
+
 // A lockstep node learns each outcome before Commit returns, as a branch near its master may.
 type lockstep struct {
 	app.Node
@@ -265,6 +327,21 @@ func TestImport_Online(t *testing.T) {
 		job := importCSV(t, branch.jobs, spec, "external_id,last_name,firm\nQ0,Berg,H0\nQ1,Dahl,H1\nQ2,Lund,H2\n")
 		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
 		wantNames(t, "H", map[string]string{"H0": "H0", "H1": "Held H1", "H2": "H2"})
+	})
+	t.Run("FailedRowCreatesNoLink", func(t *testing.T) {
+		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
+		rows := "external_id,last_name,firm,reports_to\nR0,,M0,\nR1,Dahl,M1,nobody\nR2,,M2,\nR3,Lund,M2,\n"
+		wantJob(t, master.jobs, importCSV(t, master.jobs, spec, rows), api.JobDone, api.Counts{Created: 1, Failed: 3, Linked: 1}, "2 required", "3 not_found", "4 required")
+		wantNames(t, "M", map[string]string{"M2": "M2"})
+	})
+	t.Run("ForbiddenRowFailsAlone", func(t *testing.T) {
+		addSalesUser(t, master, branch, "ana@example.com")
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, "external_id,name\nN,Not hers\n"), api.JobDone, api.Counts{Created: 1})
+		for _, at := range []*running{branch, master} {
+			rows := strings.ReplaceAll("external_id,name,territory,credit_limit\nN#0,Nut,iberia,\nN,Hers,iberia,\nN#1,Neem,iberia,5 EUR\nN#2,Nyssa,iberia,\n", "#", at.id.Site)
+			wantJob(t, at.jobs, importAs(t, at.jobs, "ana@example.com", accountRows, rows), api.JobDone, api.Counts{Created: 2, Failed: 2}, "3 forbidden", "4 forbidden")
+		}
+		wantNames(t, "N", map[string]string{"N": "Not hers", "Nlisbon0": "Nut", "Nlisbon2": "Nyssa", "Nhq0": "Nut", "Nhq2": "Nyssa"})
 	})
 	t.Run("RowStoredWithoutItsKey", func(t *testing.T) {
 		createAtHQ(t, master, "L1")

@@ -240,7 +240,7 @@ func (r *runner) refused(ctx context.Context, s *step, why error) error {
 // or the way to it.
 func ofOneRow(code crm.Code) bool {
 	switch code {
-	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeForbidden, crm.CodeNoLeader, crm.CodeStale, crm.CodeDiskFull, crm.CodeUnsynced,
+	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeNoLeader, crm.CodeStale, crm.CodeDiskFull, crm.CodeUnsynced,
 		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseOver, crm.CodeLeaseLocked, audit.CodeUnavailable:
 		return false
 	}

@@ -23,6 +23,7 @@ type Tentative struct {
 	Key    crm.FieldID // that identifies the row; 0: none
 	Counts api.Counts  // what it added to the counts of the import, apart from Pending
 	Seqs   []crm.Seq   // the Mutations that it depends on; none: the row was deferred, and is always retried
+	Merged bool        // set by Unconfirmed: the masters merged the new record into a duplicate
 }
 
 // Unconfirmed returns the results that the outcomes of their Mutations do not confirm. It waits for
@@ -46,20 +47,33 @@ func Unconfirmed(ctx context.Context, n Node, list []Tentative) (out []Tentative
 				rejected, parked = rejected || !outcomes[seq].Stands(), parked || outcomes[seq].Kind == crm.Parked
 			}
 			// An outcome does not say what became of each op, but the record of a creation does.
-			if !rejected && t.Counts.Created+t.Counts.Linked > 0 && (parked || t.Key != 0) {
+			if !rejected && t.Counts.Created+t.Counts.Linked > 0 {
 				rec, err := rd.Record(t.Entity, t.Record)
 				if err != nil {
 					return err
 				}
-				rejected, parked = parked && rec == nil || lostKey(rec, t.Key), false
+				into, err := mergedInto(rd, t.Entity, t.Record, rec)
+				if err != nil {
+					return err
+				}
+				rejected, parked, t.Merged = parked && rec == nil || lostKey(rec, t.Key), false, into != nil
 			}
-			if rejected || parked {
+			if rejected || parked || t.Merged {
 				out = append(out, t)
 			}
 		}
 		return nil
 	})
 	return out, err
+}
+
+// mergedInto returns the record into which the one with that id was merged, or nil. rec is what
+// the reader shows for the id, and may be nil.
+func mergedInto(rd *store.Reader, e crm.EntityID, id crm.RecordID, rec *crm.Record) (*crm.Record, error) {
+	if rec != nil && !rec.Deleted {
+		return nil, nil
+	}
+	return crm.Survivor(rd.Record, e, id)
 }
 
 // lostKey reports whether the masters created a record without its key, as they do if a record in
@@ -103,8 +117,8 @@ func freshness(ctx context.Context, n Node) (crm.Freshness, error) {
 	return n.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
 }
 
-// submit commits a request. It returns the number of the Mutation if its outcome is open or
-// parked, and 0 if all of it is known to be stored.
+// submit commits a request. It returns the number of the Mutation if its outcome is open, parked
+// or merged, and 0 if it is known to be stored as sent.
 func submit(ctx context.Context, n Node, req crm.Request) (crm.Seq, error) {
 	receipt, err := n.Commit(ctx, req)
 	switch o := receipt.Outcome; {
@@ -112,7 +126,7 @@ func submit(ctx context.Context, n Node, req crm.Request) (crm.Seq, error) {
 		return 0, err
 	case o != nil && !o.Stands():
 		return 0, outcomeError(*o)
-	case o != nil && o.Kind != crm.Parked:
+	case o != nil && o.Kind == crm.Accepted:
 		return 0, nil
 	}
 	return receipt.Seq, nil

@@ -23,7 +23,7 @@ func (r *runner) existing(rd *store.Reader, items []*item) error {
 		default:
 			it.have = newCurrent(rd, rec)
 			if r.Retry != nil && r.m.key != nil && lostKey(rec, r.m.key.ID) {
-				delete(it.d.values, r.m.key) // see reportLostKeys
+				delete(it.d.values, r.m.key) // see reportDuplicates
 			}
 		}
 	}
@@ -35,6 +35,9 @@ func gone(e *crm.Entity, rec *crm.Record) error {
 	name := strings.ToLower(e.Label)
 	if rec.Erased() {
 		return &crm.Error{Code: crm.CodeErased, Item: rec.ID.String(), Message: "the " + name + " was erased, because the person asked for that; leave the row out, or give it another key if it is new"}
+	}
+	if rec.Merged() {
+		return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was merged into another; use the key of that one, or undo the merge"}
 	}
 	return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was deleted; restore it first"}
 }

@@ -15,6 +15,7 @@ import (
 // No Mutation of the import may be undecided when the pass starts. A Retry serves one Run.
 type Retry struct {
 	rows   map[int]api.Counts // by line: what the first pass counted
+	merged map[int]bool       // by line: the masters merged the row's record into a duplicate
 	links  []Tentative
 	logged map[editKey]bool      // of the unconfirmed records only
 	keys   map[crm.RecordID]bool // of the rows read so far that are retried
@@ -29,12 +30,12 @@ type editKey struct {
 // NewRetry returns the second pass for the results of Unconfirmed. known reports whether a value is
 // older than the import or was set by it: a row that would overwrite any other value fails.
 func NewRetry(unconfirmed []Tentative, known func(crm.Stamp) bool) *Retry {
-	r := &Retry{rows: map[int]api.Counts{}, logged: map[editKey]bool{}, keys: map[crm.RecordID]bool{}, known: known}
+	r := &Retry{rows: map[int]api.Counts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, keys: map[crm.RecordID]bool{}, known: known}
 	for _, t := range unconfirmed {
 		if t.Line == 0 {
 			r.links = append(r.links, t)
 		} else {
-			r.rows[t.Line] = t.Counts
+			r.rows[t.Line], r.merged[t.Line] = t.Counts, t.Merged
 		}
 		r.logged[editKey{t.Record, true}], r.logged[editKey{t.Record, false}] = false, false
 	}
@@ -67,6 +68,10 @@ func (r *Retry) includes(it *item) bool {
 	}
 	return r.keys[it.d.id]
 }
+
+// wasMerged reports whether the row is stored as part of another record, so that only its result
+// has to be corrected. r may be nil.
+func (r *Retry) wasMerged(it *item) bool { return r != nil && r.merged[it.row.line] }
 
 // hasLogged reports whether the first pass has logged the edit. r may be nil.
 func (r *Retry) hasLogged(e Edit) bool {
@@ -108,22 +113,38 @@ func (r *Retry) correct(line int, n api.Counts, p *Problem) (api.Counts, *Proble
 	return n, p
 }
 
-// reportLostKeys marks the rows whose records the masters created without their key.
-func (r *runner) reportLostKeys(ctx context.Context, items []*item) error {
+// reportDuplicates corrects the results of the rows that the masters took for duplicates. They merge
+// such a record into the existing one, or create it without its key.
+func (r *runner) reportDuplicates(ctx context.Context, items []*item) error {
 	_, err := r.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
 		for _, it := range items {
 			rec, err := rd.Record(r.m.entity.ID, it.d.id)
 			if err != nil {
 				return err
 			}
-			if lostKey(rec, r.m.key.ID) {
-				it.d.row.left = it.d.row.left.and(&rowError{line: it.row.line, code: crm.CodeDuplicateKey, of: r.keyName(),
-					text: r.keyName() + ": a record in another territory has this key; the row was stored without it, and head office reviews the two as duplicates"})
+			into, err := mergedInto(rd, r.m.entity.ID, it.d.id, rec)
+			if err != nil {
+				return err
+			}
+			merged := r.Retry.wasMerged(it) || into != nil && it.fate == Created
+			if merged {
+				it.fate = Updated
+			}
+			switch {
+			case r.m.key == nil:
+			case lostKey(rec, r.m.key.ID):
+				r.reportLostKey(it, "a record in another territory has this key; the row was stored without it, and head office reviews the two as duplicates")
+			case merged && into != nil && crm.FoldText(into.Value(r.m.key.ID).String()) != crm.FoldText(it.d.key.String()):
+				r.reportLostKey(it, "the row was merged into the duplicate record "+into.ID.String()+", which keeps its own key; undo the merge if they are different")
 			}
 		}
 		return nil
 	})
 	return err
+}
+
+func (r *runner) reportLostKey(it *item, why string) {
+	it.d.row.left = it.d.row.left.and(&rowError{line: it.row.line, code: crm.CodeDuplicateKey, of: r.keyName(), text: r.keyName() + ": " + why})
 }
 
 // MissingLinks returns how many of the records that the first pass counted in Counts.Linked do not
@@ -135,7 +156,7 @@ func (r *Retry) MissingLinks(ctx context.Context, node Node) (n int, err error) 
 			if err != nil {
 				return err
 			}
-			if rec == nil {
+			if rec == nil || t.Merged {
 				n++
 			}
 		}

@@ -57,29 +57,34 @@ func (r *runner) settle(ctx context.Context) error {
 			drafts = append(drafts, it)
 		}
 	}
+	open := slices.DeleteFunc(slices.Clone(drafts), r.Retry.wasMerged)
 	if !r.Dry {
 		if err := await(ctx, r.Node); err != nil {
 			return err
 		}
 	}
 	_, err := r.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		if err := r.existing(rd, drafts); err != nil {
+		if err := r.existing(rd, open); err != nil {
 			return err
 		}
-		if err := r.doubles(rd, drafts); err != nil {
+		if err := r.doubles(rd, open); err != nil {
 			return err
 		}
-		return r.follow(rd, drafts)
+		if err := r.authorize(rd, open); err != nil {
+			return err
+		}
+		return r.follow(rd, open)
 	})
 	if err != nil {
 		return err
 	}
+	r.dropUnusedLinks(open)
 	if err := r.make(ctx); err != nil {
 		return err
 	}
 	var steps []*step
-	for _, it := range drafts {
-		if it.bad != nil || it.skip != "" {
+	for _, it := range open {
+		if !it.viable() {
 			continue
 		}
 		if it.bad = r.link(it.d, it.have); it.bad != nil {
@@ -89,10 +94,10 @@ func (r *runner) settle(ctx context.Context) error {
 			steps = append(steps, st)
 		}
 	}
-	if err := r.commit(ctx, steps); err != nil || r.Retry == nil || r.m.key == nil {
+	if err := r.commit(ctx, steps); err != nil || r.Retry == nil {
 		return err
 	}
-	return r.reportLostKeys(ctx, drafts)
+	return r.reportDuplicates(ctx, drafts)
 }
 
 // await lets the masters catch up. A branch that is cut off has nobody to wait for.
@@ -214,7 +219,7 @@ func (r *runner) result(it *item) (n api.Counts, p *Problem) {
 func (r *runner) plan(it *item) *step {
 	d, have := it.d, it.have
 	changes, err := d.changes(have)
-	began, editor := r.begun[d.id], r.Retry.overwritten(have, changes)
+	began, misfit, editor := r.begun[d.id], r.checkMode(it), r.Retry.overwritten(have, changes)
 	if it.seqs = have.pendingSeqs(); have != nil {
 		it.record = have.ID
 	}
@@ -229,19 +234,13 @@ func (r *runner) plan(it *item) *step {
 				it.fate = Created
 			}
 		}
-	case have != nil && r.spec.Mode == api.ImportCreate && !began:
-		it.bad = &rowError{line: d.row.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
-	case have == nil && r.spec.Mode == api.ImportUpdate:
-		it.bad = r.noSuch(d)
+	case misfit != nil:
+		it.bad = misfit
 	case editor != "":
 		it.bad = &rowError{line: d.row.line, code: crm.CodeConflict, text: editor + " changed the record while this row awaited the masters; import the row again to overwrite that change"}
 	case have != nil:
 		return &step{it: it, edit: Edit{r.m.entity.ID, have.ID, exported(changes)}, seen: have.seen}
 	default:
-		if f := r.m.missing(d); f != nil {
-			it.bad = &rowError{line: d.row.line, code: crm.CodeRequired, of: f.Name, text: f.Name + ": a new " + r.m.entity.Name + " needs it"}
-			return nil
-		}
 		st := &step{it: it, edit: Edit{r.m.entity.ID, d.id, nil}, cells: inputs(changes)}
 		if id, ok := derive.FixedID(r.m.entity, st.cells); ok {
 			st.edit.Record = id // if it is there the node says so, and the row changes it
