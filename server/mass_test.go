@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -216,6 +218,8 @@ func testMassAsSalesUser(t *testing.T, master, branch *running) {
 	m := api.MassUpdate{Verb: api.MassDelete, Entity: "account", Filter: describe("S").Filter}
 	job := runMass(t, ana, m)
 	wantMass(t, job, api.JobDone, api.Counts{Updated: 2, Failed: 1}, "S002 forbidden")
+	must(t, ana.FailedRows(ctx, job.ID, io.Discard))
+	wantDisclosed(t, branch, "jobs.failed", ids[2])
 	wantMass(t, runMass(t, ana, undoOf(job)), api.JobDone, api.Counts{Updated: 2})
 	wantCount(t, branch, "account", m.Filter+` && updated_by == "ana@example.com"`, 2)
 
@@ -228,6 +232,24 @@ func testMassAsSalesUser(t *testing.T, master, branch *running) {
 		}
 		return err
 	})
+}
+
+// wantDisclosed checks that the audit log of the node lists the record under the action.
+func wantDisclosed(t *testing.T, r *running, action, id string) {
+	t.Helper()
+	_, err := r.api.Create(t.Context(), "account", api.Fields{"name": action}, 0) // an edit makes the earlier entries durable
+	must(t, err)
+	req, err := http.NewRequestWithContext(t.Context(), "GET", r.api.BaseURL+"/api/v1/audit?action="+action+"&record="+id, nil)
+	must(t, err)
+	req.Header.Set("Authorization", "Bearer "+r.api.Token)
+	resp, err := http.DefaultClient.Do(req)
+	must(t, err)
+	defer resp.Body.Close()
+	var events api.Deeds
+	must(t, json.NewDecoder(resp.Body).Decode(&events))
+	if len(events.Items) == 0 {
+		t.Errorf("the audit log has no entry %q for record %s (%s)", action, id, resp.Status)
+	}
 }
 
 // massService runs another job service on the branch, in dir. before is called before each commit.

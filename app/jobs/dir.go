@@ -224,8 +224,9 @@ func ofDisk(op string, err error) error {
 	return &crm.Error{Code: code, Op: op, Message: "a file of the job cannot be written or read", Err: err}
 }
 
-// Rejected opens the file of the rows that failed, as far as it is written.
-func (j *Jobs) Rejected(id int) (io.ReadCloser, error) {
+// Rejected opens the file of the rows that failed, as far as it is written. For a mass update it
+// calls disclose with each record that the file names, to get its id as text.
+func (j *Jobs) Rejected(id int, disclose func(crm.RecordID) string) (io.ReadCloser, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	w, err := j.find(id)
@@ -236,7 +237,7 @@ func (j *Jobs) Rejected(id int) (io.ReadCloser, error) {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Item: "job " + strconv.Itoa(id), Message: "no row of it has failed"}
 	}
 	if w.Mass != nil {
-		return j.massProblems(id)
+		return j.massProblems(id, disclose)
 	}
 	return j.open(j.path(id, failedName), os.O_RDONLY)
 }

@@ -36,6 +36,9 @@ func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) 
 func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
 	j.mu.Lock()
 	w, err := j.find(id)
+	if err == nil && w.Mass != nil {
+		err = misfit(w, "this job is a mass update and has no file")
+	}
 	comma := ','
 	if err == nil && w.Found != nil && w.Found.Delimiter != "" {
 		comma = []rune(w.Found.Delimiter)[0]
@@ -44,7 +47,7 @@ func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []api.InvalidRow, e
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := j.Rejected(id)
+	f, err := j.Rejected(id, crm.RecordID.String)
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		return []string{}, []api.InvalidRow{}, nil
 	}

@@ -124,8 +124,8 @@ func (j *Jobs) shrinkPlan(id int) error {
 	return j.savePlan(id, plan)
 }
 
-// massProblems returns all problems of a mass update as CSV.
-func (j *Jobs) massProblems(id int) (io.ReadCloser, error) {
+// massProblems returns all problems of a mass update as CSV, and calls disclose with each record in it.
+func (j *Jobs) massProblems(id int, disclose func(crm.RecordID) string) (io.ReadCloser, error) {
 	plan, err := j.loadPlan(id)
 	if err != nil {
 		return nil, err
@@ -133,7 +133,7 @@ func (j *Jobs) massProblems(id int) (io.ReadCloser, error) {
 	rows := [][]string{{"id", "field", "code", "error"}}
 	for _, t := range plan.Targets {
 		for _, p := range t.Problems {
-			rows = append(rows, []string{t.Record.String(), p.Field, string(p.Code), p.Message})
+			rows = append(rows, []string{disclose(t.Record), p.Field, string(p.Code), p.Message})
 		}
 	}
 	var b bytes.Buffer

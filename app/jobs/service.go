@@ -225,7 +225,7 @@ func (s Service) FailedRows(ctx context.Context, c *app.Call, in ID, w io.Writer
 	if err := s.authorize(ctx, c, in); err != nil {
 		return err
 	}
-	f, err := s.Jobs.Rejected(in.Job)
+	f, err := s.Jobs.Rejected(in.Job, c.Disclose)
 	if err != nil {
 		return err
 	}

@@ -87,6 +87,10 @@ func showAttention(rd *app.Reader, rec *crm.Record) (api.Attention, error) {
 		}
 	}
 	app.HideOps(a.Ops)
+	rd.DiscloseText(a.Record)
+	for _, op := range a.Ops {
+		rd.DiscloseText(op.Record)
+	}
 	return a, err
 }
 
