@@ -29,7 +29,7 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 //  1. lease: an offline branch takes edits only for a limited time;
 //  2. permissions, before any value is examined, so that an error reveals no hidden data;
 //  3. step-up authentication, if the edit changes privileges;
-//  4. validators and normalizers;
+//  4. validators and normalizers, and the check of entered document numbers;
 //  5. field encryption, so that no plaintext reaches a disk or the network;
 //  6. audit: the entry is durable before the edit is;
 //  7. commit.
@@ -144,6 +144,9 @@ func (a *App) prepare(ctx context.Context, c Caller, d crm.Demand, build Builder
 			if err := validate(rd, &req, now); err != nil {
 				return err
 			}
+		}
+		if err := a.checkNumbers(all, req); err != nil {
+			return err
 		}
 		return a.encrypt(all, &req)
 	})

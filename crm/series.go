@@ -1,9 +1,23 @@
 package crm
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // DocumentNumber returns number n of a series. The masters share the series that a field
 // names (ORD-000001), and each replica has one of its site (ORD-LISBON-000001).
 func DocumentNumber(series string, n int64) Value {
 	return TextValue(fmt.Sprintf("%s-%06d", series, n))
+}
+
+// SiteOfNumber returns the site, in upper case, if number has the form of the numbers that a
+// replica issues in the series. Case is ignored, as it is in unique fields.
+func SiteOfNumber(series, number string) (site string, ok bool) {
+	rest, ok := strings.CutPrefix(strings.ToUpper(FoldText(number)), series+"-")
+	i := strings.LastIndexByte(rest, '-')
+	if !ok || i <= 0 || len(rest[i+1:]) < 6 || strings.Trim(rest[i+1:], "0123456789") != "" {
+		return "", false
+	}
+	return rest[:i], true
 }
