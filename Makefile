@@ -28,9 +28,17 @@ WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
 .PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
 
-all: check test
+all: require-go require-node check test
 
-build: web
+# Each check stops make with one line that says what to install. Vite does not support Node.js 21 to 22.11.
+.PHONY: require-go require-node
+NODE_SUPPORTED = node -e 'var v = process.versions.node.split("."), n = v[0] * 1000 + +v[1]; process.exit(n >= 22012 || n >= 20019 && n < 21000 ? 0 : 1)'
+require-go:
+	@: $(if $(shell command -v $(GO)),,$(error Install Go 1.26 or later from https://go.dev/dl/ and run make again))
+require-node:
+	@: $(if $(shell $(NODE_SUPPORTED) 2>/dev/null && command -v npm),,$(error Install Node.js 20.19+ or 22.12+ with npm from https://nodejs.org/ and run make again))
+
+build: require-go web
 	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
 
 # A deb and an rpm in dist/; GOARCH=arm64 for another processor. Without a tag, versions rise with the commits.
@@ -54,7 +62,7 @@ image: build
 # The browser app. npm fetches what it is built with; the files go into the program.
 web: web/dist/index.html
 
-web/node_modules/.package-lock.json: web/package-lock.json
+web/node_modules/.package-lock.json: web/package-lock.json | require-node
 	cd web && npm ci --no-audit --no-fund
 
 web/dist/index.html: web/node_modules/.package-lock.json docs/openapi.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)

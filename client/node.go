@@ -182,6 +182,18 @@ func (c *Client) CreateToken(ctx context.Context, site, role string, ttl time.Du
 	return out, err
 }
 
+// JoinTokens returns all join tokens without their secrets. The node must be a master.
+func (c *Client) JoinTokens(ctx context.Context) ([]api.JoinTokenInfo, error) {
+	return items[api.JoinTokenInfo](ctx, c, request{method: "GET", path: path("tokens")})
+}
+
+// RevokeJoinToken prevents the join token with the given ID from being used. The node must be a
+// master. The error has crm.CodeGuard if the token was already used.
+func (c *Client) RevokeJoinToken(ctx context.Context, id string) error {
+	_, err := c.do(ctx, request{method: "DELETE", path: path("tokens", id)}, nil)
+	return err
+}
+
 // Wan returns the lines of the simulated WAN.
 func (c *Client) Wan(ctx context.Context) ([]api.SimulatedLink, error) {
 	return items[api.SimulatedLink](ctx, c, request{method: "GET", path: path("wan")})

@@ -117,7 +117,7 @@ const (
 	JoinTokenSite   FieldID = 18
 	JoinTokenRole   FieldID = 19
 	JoinTokenUntil  FieldID = 20
-	JoinTokenStatus FieldID = 21 // open, used
+	JoinTokenStatus FieldID = 21 // open, used, revoked
 	JoinTokenNode   FieldID = 22
 )
 
@@ -190,7 +190,7 @@ func systemEntities() []*Entity {
 			field(JoinTokenID, "token", "Token", Text).with(unique), field(JoinTokenHash, "hash", "Hash", Text).with(required),
 			field(JoinTokenSite, "site", "Site", Text).with(required), field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
-			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used")), field(JoinTokenNode, "node", "Node", Integer)}},
+			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
 		ruleEntity(), mergeEntity(), rightEntity(), credentialEntity(), connectorEntity(), emergencyEntity(), erasureEntity(),
 	}
 }

@@ -19,7 +19,7 @@ func connectorEntity() *Entity {
 	return &Entity{ID: EntityConnector, Name: "connector", Label: "Connector", Plural: "Connectors", Home: HomeShared, System: true, Title: []string{"name"},
 		Fields: []*Field{
 			field(ConnectorName, "name", "Name", Text).with(unique).with(longest(64)),
-			field(ConnectorRoles, "roles", "Roles", Choices).with(required), field(ConnectorSite, "site", "Site", Text),
+			field(ConnectorRoles, "roles", "Roles", Choices).with(required), field(ConnectorSite, "site", "Site", Text).with(indexed),
 			field(ConnectorAddresses, "addresses", "Addresses", Choices), field(ConnectorUntil, "until", "Until", Instant).with(required),
 			field(ConnectorIdleDays, "idle_days", "Idle days", Integer), field(ConnectorActive, "active", "Active", Bool),
 			field(ConnectorStarted, "started", "Started", Instant), field(ConnectorToken, "token_hash", "Token, hashed", Text).with(required).with(indexed),

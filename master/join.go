@@ -15,26 +15,28 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// The codes of a join that is refused.
+// Error codes for a rejected join.
 const (
-	CodeJoinToken   crm.Code = "join_token"         // no such token, or not its secret
-	CodeJoinUsed    crm.Code = "join_token_used"    // the token let a node join already
-	CodeJoinExpired crm.Code = "join_token_expired" // the token's time is over
-	CodeJoinRole    crm.Code = "join_role"          // the token is for the other role
-	CodeSiteTaken   crm.Code = "site_has_replica"   // the site has an active replica
+	CodeJoinToken   crm.Code = "join_token"         // unknown token or wrong secret
+	CodeJoinUsed    crm.Code = "join_token_used"    // another node has already used the token
+	CodeJoinExpired crm.Code = "join_token_expired" // the token has expired
+	CodeJoinRevoked crm.Code = "join_token_revoked" // an admin revoked the token
+	CodeJoinRole    crm.Code = "join_role"          // the token is for a different role
+	CodeSiteTaken   crm.Code = "site_has_replica"   // the site already has an active replica
 )
 
 const (
-	// joinLimit bounds a join from its first frame to the answer.
+	// joinTimeout limits a join, from its first frame to the response.
 	joinLimit = 20 * time.Second
-	// joinFlight bounds the way of a join's answer: nobody vouches for the caller.
+	// joinReplyTimeout is the extra time for writing the response. It is limited because the caller is
+	// unauthenticated.
 	joinFlight = 10 * time.Second
-	// maxJoins is how many connections of nodes that want to join are open at once.
+	// maxJoins is the maximum number of concurrent join connections.
 	maxJoins = 64
 )
 
-// serveJoin lets one node into the cluster, or says why not. Nobody vouches for
-// the caller but its token.
+// serveJoin handles one join or certificate renewal request. A joining node is authenticated only by its
+// token.
 func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	select {
 	case m.joining <- struct{}{}:
@@ -48,7 +50,7 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 	}
 	f, err := syncserver.ReceiveFirst(c, conn)
 	if err != nil {
-		m.log.Debug("a joining node said nothing", "from", c.RemoteAddr(), "error", err)
+		m.log.Debug("failed to read join request", "from", c.RemoteAddr(), "error", err)
 		return
 	}
 	ask, ok := f.(*syncproto.Join)
@@ -63,7 +65,7 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 		if err != nil {
 			m.sendRefusal(conn, err)
 		} else if err := conn.Send(renewed); err != nil {
-			m.log.Debug("a node did not hear of its new certificate", "error", err)
+			m.log.Debug("failed to send renewed certificate", "error", err)
 		}
 		return
 	}
@@ -74,16 +76,16 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 		return
 	}
 	m.cfg.Metrics.joins.WithLabelValues("joined").Inc()
-	m.log.Info("a node joined", "node", joined.Node, "role", ask.Role, "site", joined.Site, "from", c.RemoteAddr())
+	m.log.Info("node joined", "node", joined.Node, "role", ask.Role, "site", joined.Site, "from", c.RemoteAddr())
 	if err := conn.Send(joined); err != nil {
-		m.log.Warn("a node joined and did not hear of it; remove it and let it join again", "node", joined.Node, "error", err)
+		m.log.Warn("node joined but did not receive the response; remove it and join it again", "node", joined.Node, "error", err)
 	}
 }
 
-// join uses up the token and makes the node's record in one decision, so a token
-// is good for one node however many ask at once, and then signs.
+// join consumes the token and creates the node record in one mutation, so concurrent requests cannot share
+// a token. It then signs the node's certificate.
 func (m *Master) join(ctx context.Context, ask *syncproto.Join) (*syncproto.Joined, error) {
-	// The token may be younger than what this master has applied.
+	// Catch up with the leader first: this master may not have applied the token yet.
 	if rev, err := m.leaderRev(ctx); err != nil {
 		return nil, err
 	} else if err := m.ledger.waitRev(ctx, rev); err != nil {
@@ -93,7 +95,7 @@ func (m *Master) join(ctx context.Context, ask *syncproto.Join) (*syncproto.Join
 	if err != nil {
 		return nil, err
 	}
-	// A request that cannot be signed must not cost the token.
+	// Sign a trial certificate, so that an invalid CSR does not consume the token.
 	trial := auth.Identity{Cluster: m.id.Cluster, Role: plan.role, Site: plan.site, Node: 1}
 	if _, err := m.cfg.CA.Sign(ask.CSR, trial, m.now(), auth.NodeCertTTL); err != nil {
 		return nil, refusedBy(err)
@@ -108,16 +110,16 @@ func (m *Master) join(ctx context.Context, ask *syncproto.Join) (*syncproto.Join
 	return m.joined(plan, ask)
 }
 
-// A joinPlan is a join that may be granted.
+// A joinPlan is a validated join that has not been committed yet.
 type joinPlan struct {
 	role    auth.Role
-	votes   bool // of a master
+	votes   bool // whether a master joins as a voter
 	site    string
 	node    crm.RecordID
 	request crm.Request
 }
 
-// planJoin judges a token against what is decided.
+// planJoin validates a join request against the committed state.
 func (m *Master) planJoin(ask *syncproto.Join) (p joinPlan, err error) {
 	err = m.ledger.db().View(func(tx *store.Tx) error {
 		tok, err := findToken(tx, ask.TokenID)
@@ -151,28 +153,30 @@ func findToken(tx *store.Tx, id string) (*crm.Record, error) {
 	return tx.Record(crm.EntityJoinToken, rec)
 }
 
-// checkToken judges a token, nil if there is none of that id. Only who knows the
-// secret learns more than that it was refused.
+// checkToken validates a join token; tok is nil if the ID is unknown. Only a caller that has the correct
+// secret learns why the token was rejected.
 func (m *Master) checkToken(tok *crm.Record, ask *syncproto.Join) error {
 	refuse := func(code crm.Code, message string) error {
 		return &crm.Error{Code: code, Op: "join", Item: "token " + clip(ask.TokenID), Message: message}
 	}
 	if tok == nil || !matches(tok, ask) {
-		return refuse(CodeJoinToken, "the cluster knows no such token; make a new one with `tradepost token create`")
+		return refuse(CodeJoinToken, "unknown join token; create a new one with `tradepost token create`")
 	}
 	until := tok.Value(crm.JoinTokenUntil).Time()
 	role := auth.Role(ask.Role).Joined()
 	switch {
+	case tok.Value(crm.JoinTokenStatus).Str() == "revoked":
+		return refuse(CodeJoinRevoked, "the token was revoked; create a new one with `tradepost token create`")
 	case tok.Value(crm.JoinTokenStatus).Str() != "open":
-		return refuse(CodeJoinUsed, "a node joined with it already; make a new one with `tradepost token create`")
+		return refuse(CodeJoinUsed, "the token was already used; create a new one with `tradepost token create`")
 	case m.now().After(until):
-		return refuse(CodeJoinExpired, fmt.Sprintf("it was good until %s; make a new one with `tradepost token create`", until.Format(time.RFC3339)))
+		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", until.Format(time.RFC3339)))
 	case tok.Value(crm.JoinTokenRole).Str() != string(role):
-		return refuse(CodeJoinRole, fmt.Sprintf("it is for a %s, and a %s asks", tok.Value(crm.JoinTokenRole).Str(), clip(ask.Role)))
+		return refuse(CodeJoinRole, fmt.Sprintf("the token is for role %s, but the node requested role %s; join with the token's role, or create another token", tok.Value(crm.JoinTokenRole).Str(), clip(ask.Role)))
 	case role == auth.RoleMaster && len(m.cfg.CAKey) == 0:
-		return refuse(crm.CodeForbidden, "this master does not hold the cluster's key; ask another one")
+		return refuse(crm.CodeForbidden, "this master does not have the cluster's CA key; join through another master")
 	case role == auth.RoleMaster && (ask.Raft == "" || ask.Sync == ""):
-		return refuse(crm.CodeInvalid, "a master must say under which addresses it is reached for Raft and for sync")
+		return refuse(crm.CodeInvalid, "a master must advertise both a Raft address and a sync address")
 	}
 	return nil
 }
@@ -185,12 +189,11 @@ func matches(tok *crm.Record, ask *syncproto.Join) bool {
 	return auth.JoinToken{ID: ask.TokenID, Secret: ask.Secret}.Matches([sha256.Size]byte(hash))
 }
 
-// place returns the id of the record that a new node gets. For a site's replica
-// it follows from how many the site has had, so of two that join at once one
-// finds its record made.
+// newNodeRecordID returns the record ID for a new node. A replica's ID is derived from the number of
+// replicas that its site has had, so if two join concurrently, the second fails because the record exists.
 func (m *Master) place(r *syncserver.Roster, role auth.Role, site string) (crm.RecordID, error) {
 	if _, ok := r.Sites[site]; !ok {
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: "there is no such site any more; make it, or make a token for another"}
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: "the site no longer exists; create it again, or create a token for another site"}
 	}
 	if role == auth.RoleMaster {
 		return m.newRecordID(), nil
@@ -209,7 +212,7 @@ func (m *Master) place(r *syncserver.Roster, role auth.Role, site string) (crm.R
 
 func siteTaken(site string, n crm.NodeID) error {
 	return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: site,
-		Message: fmt.Sprintf("the site has a replica, node %d; a site has one: remove that with `tradepost node remove %d` first", n, n)}
+		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; remove it with `tradepost node remove %d` first", n, n)}
 }
 
 func (p joinPlan) ops(tok *crm.Record, seen crm.Token, ask *syncproto.Join) crm.Request {
@@ -231,20 +234,20 @@ func (p joinPlan) ops(tok *crm.Record, seen crm.Token, ask *syncproto.Join) crm.
 		}}
 }
 
-// judge words a rejection for the one who joins.
+// checkOutcome converts a rejected join mutation to an error for the joining node.
 func (p joinPlan) judge(o crm.Outcome) error {
 	switch {
 	case o.Kind != crm.Rejected:
 		return nil
 	case o.Code == crm.CodeGuard:
-		return &crm.Error{Code: CodeJoinUsed, Op: "join", Message: "another node joined with the token just now"}
+		return &crm.Error{Code: CodeJoinUsed, Op: "join", Message: "the token was used or revoked while this node was joining; create a new one with `tradepost token create`"}
 	case o.Code == crm.CodeExists:
-		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: p.site, Message: "another replica of the site joined just now"}
+		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: p.site, Message: "another replica joined this site at the same time"}
 	}
 	return o.Err("join")
 }
 
-// joined is the answer to a join that was decided.
+// joined builds the response to a committed join.
 func (m *Master) joined(p joinPlan, ask *syncproto.Join) (*syncproto.Joined, error) {
 	out := &syncproto.Joined{Cluster: m.id.Cluster, CACert: m.cfg.CA.Cert.Raw, Site: p.site}
 	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
@@ -272,7 +275,7 @@ func (m *Master) joined(p joinPlan, ask *syncproto.Join) (*syncproto.Joined, err
 		return nil, refusedBy(err)
 	}
 	if m.gossip != nil {
-		out.GossipKey = m.gossip.Key() // of hints only: a replica that others can reach may gossip too
+		out.GossipKey = m.gossip.Key() // gossip carries only hints, so a reachable replica may take part too
 	}
 	if p.role == auth.RoleMaster {
 		out.CAKey = m.cfg.CAKey
@@ -283,7 +286,7 @@ func (m *Master) joined(p joinPlan, ask *syncproto.Join) (*syncproto.Joined, err
 	return out, nil
 }
 
-// introduce adds what masters need to talk to each other.
+// introduce adds the Raft peers to the response for a new master.
 func (m *Master) introduce(out *syncproto.Joined) error {
 	servers, _, err := m.ledger.servers()
 	for _, s := range servers {
@@ -292,13 +295,13 @@ func (m *Master) introduce(out *syncproto.Joined) error {
 	return err
 }
 
-// refusedBy gives an error of auth a code that travels.
+// refusedBy converts an error from package auth to a crm.Error, whose code can be sent to the peer.
 func refusedBy(err error) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: "join", Item: auth.CodeOf(err), Message: err.Error()}
 }
 
-// CreateToken makes a token that lets one node of the role join at the site
-// until ttl has passed, and returns what a person carries there.
+// CreateToken creates a single-use token that lets one node with the given role join at site within ttl.
+// It returns the join string to pass to the new node.
 func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.Role, ttl time.Duration) (auth.JoinString, error) {
 	js := auth.JoinString{CAPin: auth.Pin(m.cfg.CA.Cert)}
 	err := m.ledger.db().View(func(tx *store.Tx) error {
@@ -315,7 +318,7 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 		return js, err
 	}
 	if ttl <= 0 {
-		return js, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: fmt.Sprintf("%s is no time to join in; the usual is 1h", ttl)}
+		return js, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: fmt.Sprintf("must be a positive duration such as 1h, got %s", ttl)}
 	}
 	m.randMu.Lock()
 	js.Token, err = auth.NewJoinToken(m.cfg.Rand)
@@ -330,13 +333,13 @@ func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.
 	return js, err
 }
 
-// mayJoin refuses a token that could only be refused later.
+// mayJoin rejects a token request if the join would fail anyway.
 func mayJoin(r *syncserver.Roster, site string, role auth.Role) error {
 	if _, ok := r.Sites[site]; !ok {
-		return &crm.Error{Code: crm.CodeNotFound, Op: "create token", Item: site, Message: "there is no such site; make it first"}
+		return &crm.Error{Code: crm.CodeNotFound, Op: "create token", Item: site, Message: "no such site; create it first"}
 	}
 	if role != auth.RoleMaster && role != auth.RoleReplica {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "role", Message: fmt.Sprintf("%q is neither master nor replica", role)}
+		return &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "role", Message: fmt.Sprintf("invalid role %q: use master or replica", role)}
 	}
 	if n, ok := r.ReplicaOf(site); ok && role == auth.RoleReplica {
 		return siteTaken(site, n.Node)

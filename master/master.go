@@ -25,53 +25,55 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// The ports that Config.Listen is asked for.
+// Listener kinds that are passed to Config.Listen.
 const (
-	ListenSync = "sync" // replicas, joining nodes, and masters that forward
-	ListenRaft = "raft" // masters among themselves
+	ListenSync = "sync" // for replicas, joining nodes and requests forwarded by other masters
+	ListenRaft = "raft" // for Raft traffic between masters
 )
 
-// A Config is what a Master needs.
+// A Config configures a Master.
 type Config struct {
 	Dir     string     // holds master.db and raft/
 	Node    *auth.Node // certificate and key of this master
-	CA      *auth.CA   // of the cluster; signs for nodes that join
-	CAKey   []byte     // the CA's key, PKCS #8 DER: given to masters that join; nil: none can join here
-	City    string     // where the master stands, for its node record
+	CA      *auth.CA   // the cluster CA, which signs the certificates of joining nodes
+	CAKey   []byte     // CA key as PKCS #8 DER, sent to joining masters; nil: no master can join through this one
+	City    string     // location of the master, for its node record
 	Country string     // ISO 3166 alpha-2, for the first site's record
 
 	Listen func(kind string) (net.Listener, error)                  // opens ListenSync or ListenRaft, without TLS
-	Dial   func(ctx context.Context, addr string) (net.Conn, error) // reaches another master's port, without TLS
+	Dial   func(ctx context.Context, addr string) (net.Conn, error) // connects to another master, without TLS
 
-	SyncAddress string // host:port under which others reach this master
-	RaftAddress string // host:port under which masters reach this one
-	HTTPAddress string // of the HTTP port; may be ""
+	SyncAddress string // advertised host:port of the sync listener
+	RaftAddress string // advertised host:port of the Raft listener
+	HTTPAddress string // advertised host:port of the HTTP listener; may be ""
 
-	Preset   string         // of Raft's time-outs: "region", the default, or "wide"
+	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
+
+	Preset   string         // Raft timeouts: "region" (default) or "wide"
 	LogStore string         // "wal", the default, "bbolt", or "memory" in tests
-	Protocol uint16         // the newest version to speak and to activate; default syncproto.MaxVersion, which only tests exceed
-	Gossip   *gossip.Config // nil: this master does not gossip
-	Witness  func() string  // head of this node's log of who saw and did what, as SIZE:ROOT; nil: it has none
+	Protocol uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion, which only tests exceed
+	Gossip   *gossip.Config // nil disables gossip
+	Witness  func() string  // returns the tree head of this node's audit log as SIZE:ROOT; nil: no audit log
 
-	// Stock returns what a schema lacks of the stock catalogue of this release; nil: the
-	// catalogue does not grow.
+	// MissingBuiltins returns the requests that add this release's built-in definitions to a schema that lacks
+	// them. If it is nil, none are added.
 	Stock func(*crm.Schema) []crm.Request
 
-	// Keys answers who may have the keys of sealed fields, of the territories; nil: of all. The
-	// func is nil if this master has none.
+	// Keys sends a node the field encryption keys for the given territories, or for all territories if the
+	// slice is nil. Keys is nil if this master has no keys.
 	Keys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
-	// Fleet answers a node that tells how it is, or probes the line; nil: this node does not hear of that.
+	// Fleet handles a node's health report or WAN probe. If it is nil, these are ignored.
 	Fleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
-	KeepDeleted time.Duration // how long deleted records can be restored at least; default crm.KeptDeleted
+	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.KeptDeleted
 
 	Now     func() time.Time    // default time.Now
 	Rand    io.Reader           // default crypto/rand
-	Logger  *slog.Logger        // default: silent
-	Metrics *Metrics            // default: registered nowhere
-	Tracer  *tracing.Tracer     // nil: nothing is traced
-	tune    func(*ledgerConfig) // nil; tests put faults under the ledger
-	Fatal   func(error)         // default: ends Run; must end the process: the master has stopped to keep its files
+	Logger  *slog.Logger        // default: discards logs
+	Metrics *Metrics            // default: unregistered metrics
+	Tracer  *tracing.Tracer     // nil disables tracing
+	tune    func(*ledgerConfig) // set only by tests, to inject faults into the Raft node
+	Fatal   func(error)         // called when the master halts to protect its files, and must exit the process; if nil, Run returns the error
 }
 
 func (c Config) withDefaults() Config {
@@ -99,20 +101,20 @@ func (c Config) validate() error {
 	case c.Node == nil || c.CA == nil:
 		return errors.New("config: Node and CA must be set")
 	case c.Node.Identity.Role != auth.RoleMaster:
-		return fmt.Errorf("config: the certificate is a %s's", c.Node.Identity.Role)
+		return fmt.Errorf("config: the certificate has role %s, want master", c.Node.Identity.Role)
 	case c.Listen == nil || c.Dial == nil:
 		return errors.New("config: Listen and Dial must be set")
 	case c.SyncAddress == "" || c.RaftAddress == "":
 		return errors.New("config: SyncAddress and RaftAddress must be set")
 	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:
-		return fmt.Errorf("config: protocol %d is older than %d, the oldest that this program speaks", c.Protocol, syncproto.MinVersion)
+		return fmt.Errorf("config: protocol %d is older than %d, the oldest supported version", c.Protocol, syncproto.MinVersion)
 	}
 	return nil
 }
 
-// A Master decides. It serves replicas, joining nodes and other masters on its
-// sync port, and takes part in Raft on another. Its methods may be called by any
-// goroutine once Open has returned; those that change something need Run.
+// A Master is a member of the Raft cluster that orders and commits edits. It serves replicas, joining
+// nodes and other masters on its sync port, and runs Raft on a second port. It is safe for concurrent use
+// once Open has returned. Methods that write require Run to be running.
 type Master struct {
 	cfg       Config
 	id        auth.Identity
@@ -121,31 +123,31 @@ type Master struct {
 	ledger    *ledger
 	lis       net.Listener
 	tls       *tls.Config
-	gossip    *gossip.Gossip // nil: none
+	gossip    *gossip.Gossip // nil if gossip is disabled
 	clock     *syncproto.Clock
 	author    *author
-	founding  chan struct{} // holds a token while nobody adds to the catalogue
-	stocked   crm.Rev       // version of the schema that lacks nothing of the stock catalogue; for who holds the token
-	unfounded atomic.Bool   // the cluster lacks some of what it begins with
+	founding  chan struct{} // lock for adding built-in definitions; the channel is full while unlocked
+	stocked   crm.Rev       // schema version known to have all built-in definitions; guarded by catalogLock
+	unfounded atomic.Bool   // the cluster's initial records are incomplete
 	links     *links
 	server    *syncserver.Server
 	rehearsal *rehearsal
-	greets    [greetTurns]chan struct{} // by node: each holds a token while a Hello is judged
-	flight    atomic.Int64              // bytes of Mutations on their way through the log
+	greets    [greetTurns]chan struct{} // locks, sharded by node, that are held while a Hello is validated
+	flight    atomic.Int64              // bytes of mutations that are in flight through the Raft log
 	reports   reports
 	changes   store.Subscribers
 	lag       lag
 	hearing   hearing
 	assessed  assessment
-	opened    atomic.Bool   // Open is done: Raft takes calls before
-	joining   chan struct{} // holds a token for each open connection of a node that wants to join
-	failed    chan error    // capacity 1: why the ledger stopped
-	lease     auth.Lease    // that this master has signed last; memberLoop's
-	randMu    sync.Mutex    // protects cfg.Rand
+	opened    atomic.Bool   // set when Open completes; Raft can call back earlier
+	joining   chan struct{} // semaphore with one slot per open join connection
+	failed    chan error    // capacity 1: the error that stopped the Raft node
+	lease     auth.Lease    // the last lease that this master signed; owned by memberLoop
+	randMu    sync.Mutex    // guards cfg.Rand
 }
 
-// Open opens the files, starts Raft and listens on both ports. Nothing is
-// answered before Run. If it fails, nothing stays open.
+// Open opens the data files, starts Raft and listens on both ports. No requests are served until Run is
+// called. On error, Open closes everything that it opened.
 func Open(cfg Config) (*Master, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("open master: %w", err)
@@ -177,6 +179,9 @@ func (m *Master) open() (err error) {
 		}
 	}
 	if m.ledger, err = openLedger(m.ledgerConfig()); err != nil {
+		return err
+	}
+	if err := m.checkRaftAddress(); err != nil {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
@@ -212,7 +217,7 @@ func (m *Master) ledgerConfig() ledgerConfig {
 	return cfg
 }
 
-// fatal ends Run, and the process if Config.Fatal does.
+// fatal makes Run return err and calls Config.Fatal.
 func (m *Master) fatal(err error) {
 	select {
 	case m.failed <- err:
@@ -223,8 +228,8 @@ func (m *Master) fatal(err error) {
 	}
 }
 
-// Run serves until ctx ends, or until the ledger fails, which is the error. It
-// returns when every goroutine it started has ended.
+// Run serves until ctx is done or the Raft node fails, in which case it returns the error. It waits for
+// every goroutine that it started.
 func (m *Master) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -258,8 +263,7 @@ func (m *Master) awaitFailure(ctx context.Context) error {
 	}
 }
 
-// Close leaves Raft and closes the ports and files. Call it after Run has
-// returned.
+// Close shuts down Raft and closes the listeners and files. Call it after Run has returned.
 func (m *Master) Close() error {
 	m.cfg.Metrics.scrape.Measure(nil)
 	var errs []error
@@ -280,16 +284,15 @@ func (m *Master) Close() error {
 	return errors.Join(errs...)
 }
 
-// accept serves connections to the sync port until ctx ends, and then waits for
-// them.
+// accept serves connections to the sync port until ctx is done, and then waits for their handlers.
 func (m *Master) accept(ctx context.Context) error {
 	return syncserver.Door{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, Failed: func(from net.Addr, err error) {
 		m.cfg.Metrics.handshakes.WithLabelValues("failed").Inc()
-		m.log.Debug("a handshake failed", "from", from, "error", err)
+		m.log.Debug("handshake failed", "from", from, "error", err)
 	}}.Accept(ctx, m.lis)
 }
 
-// serve gives a connection to whom its certificate and protocol call for.
+// serve dispatches a connection based on its ALPN protocol and the peer's certificate.
 func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	state := c.ConnectionState()
 	if state.NegotiatedProtocol == auth.ALPNJoin {
@@ -299,23 +302,23 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	id, err := auth.PeerIdentity(state)
 	switch {
 	case err != nil:
-		m.log.Debug("a peer has no identity", "from", c.RemoteAddr(), "error", err)
+		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
 		m.giveKeys(c, id)
 	case state.NegotiatedProtocol == auth.ALPNFleet, state.NegotiatedProtocol == auth.ALPNProbe:
 		m.answerFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
 		err := m.server.ServeLink(ctx, conn, id, caller{lead{m}, crm.NodeID(id.Node)})
-		m.log.Debug("another master hung up", "node", id.Node, "error", err)
+		m.log.Debug("master disconnected", "node", id.Node, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := m.server.ServeRelay(ctx, conn, id, upstream{m})
-		m.log.Debug("a relay hung up", "node", id.Node, "error", err)
+		m.log.Debug("relay disconnected", "node", id.Node, "error", err)
 	default:
 		m.server.Serve(ctx, c, conn, id)
 	}
 }
 
-// giveKeys gives a node the keys of sealed fields that it may have.
+// serveKeys sends a node the field encryption keys that it is entitled to.
 func (m *Master) giveKeys(c *tls.Conn, id auth.Identity) {
 	if m.cfg.Keys == nil {
 		return
@@ -325,11 +328,11 @@ func (m *Master) giveKeys(c *tls.Conn, id auth.Identity) {
 		err = m.cfg.Keys(c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
-		m.log.Warn("a node was given no keys of sealed fields", "node", id.Node, "error", err)
+		m.log.Warn("failed to send field encryption keys", "node", id.Node, "error", err)
 	}
 }
 
-// answerFleet hears how a node of the cluster is, and tells it how the others are.
+// serveFleet exchanges health reports with a cluster member, or answers its WAN probe.
 func (m *Master) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
 	if m.cfg.Fleet == nil {
 		return
@@ -339,29 +342,29 @@ func (m *Master) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity)
 		err = m.cfg.Fleet(ctx, c, crm.NodeID(id.Node))
 	}
 	if err != nil {
-		m.log.Debug("a node did not tell how it is", "node", id.Node, "error", err)
+		m.log.Debug("health report or probe failed", "node", id.Node, "error", err)
 	}
 }
 
-// newConn returns a Conn that offers no newer version than this master speaks.
+// newConn returns a Conn that is limited to this master's highest protocol version.
 func (m *Master) newConn(c net.Conn) *syncproto.Conn {
 	conn := syncproto.NewConn(c)
 	conn.Limit(m.cfg.Protocol)
 	return conn
 }
 
-// standing reads where a node stands.
+// nodeStatus returns the membership status of node n.
 func (m *Master) standing(n crm.NodeID) (syncserver.Standing, error) { return m.server.Standing(n) }
 
-// facts returns a node's record as this master knows it.
+// facts returns this master's copy of a node's record, and whether it exists.
 func (m *Master) facts(n crm.NodeID) (syncserver.NodeFacts, bool) {
 	s, err := m.standing(n)
 	return s.Facts, err == nil && s.Listed
 }
 
-// sendRefusal ends a conversation. Whether the peer hears it is its affair.
+// sendRefusal sends the peer a final error. Delivery is best effort.
 func (m *Master) sendRefusal(conn *syncproto.Conn, why error) {
-	m.log.Info("a peer was refused", "error", why)
+	m.log.Info("rejected peer", "error", why)
 	conn.Send(syncserver.Refusal(why))
 }
 
@@ -372,12 +375,13 @@ func (m *Master) jitter(bound time.Duration) time.Duration {
 	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(bound))
 }
 
-// random fills b. A master without randomness must not go on.
+// random fills b with random bytes. It panics on failure, because a master cannot run safely without
+// randomness.
 func (m *Master) random(b []byte) {
 	m.randMu.Lock()
 	defer m.randMu.Unlock()
 	if _, err := io.ReadFull(m.cfg.Rand, b); err != nil {
-		panic("master: no randomness: " + err.Error())
+		panic("master: read random bytes: " + err.Error())
 	}
 }
 

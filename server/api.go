@@ -3,7 +3,9 @@ package server
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	appfleet "github.com/tradepost-crm/tradepost/app/fleet"
 	"maps"
 	"slices"
@@ -26,7 +28,7 @@ import (
 )
 
 func (n *Node) appConfig() app.Config {
-	c := app.Config{Node: n.bare(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators()),
+	c := app.Config{Node: n.bare(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators()),
 		Keys: n.keys, Audit: n.audit, Watch: n.watch, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	if n.replica != nil {
 		c.Lease = func() error { return n.lease.allow(auth.ReadOnly) }
@@ -34,12 +36,13 @@ func (n *Node) appConfig() app.Config {
 	return c
 }
 
-// apiConfig says what this node's HTTP server can do.
+// apiConfig returns the configuration of this node's HTTP server.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
 		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.hints},
 		Status: n.Status, Authenticate: n.authenticate, Check: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, Wan: n.env.Wan, Prober: n.prober,
 		Web: web.Files(), Colour: n.set.Company.Colour, Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: config.Prefixes(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics,
+		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(),
 	}
 	if n.replica != nil {
 		c.Outbox, c.Locked = n.outbox, func() error { return n.lease.allow(auth.Locked) }
@@ -50,6 +53,11 @@ func (n *Node) apiConfig() httpapi.Config {
 	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup, Scheduler: n.backups}
 	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, Transfer: n.master.TransferLeader}
 	return c
+}
+
+// cookieSuffix distinguishes this node's cookies from those of every other node, in any cluster.
+func (n *Node) cookieSuffix() string {
+	return fmt.Sprintf("-%.4x", sha256.Sum256(fmt.Appendf(nil, "%s/%d", n.id.Cluster, n.id.Node)))
 }
 
 func (n *Node) jobsConfig() jobs.Config {
@@ -73,8 +81,8 @@ func (n *Node) authenticate(header string) (string, error) {
 	return t.Actor, err
 }
 
-// members returns what this node knows of the others: by gossip, and a master by the
-// log and the sessions, a replica by its own session.
+// members returns this node's view of the cluster. It combines gossip and health reports with the Raft log
+// and sessions at a master, or with the node's own sessions at a replica.
 func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	others := n.inSession
 	if n.master != nil {
@@ -99,8 +107,8 @@ func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
 	return slices.Collect(maps.Values(known)), errors.Join(err, failed)
 }
 
-// withGossip adds what gossip knows to the members. It does not count as hearing of them: it has a port of its own, and
-// may pass where no edit does.
+// withGossip merges gossip state into the members. Gossip does not update the last-seen time: it uses a
+// separate port and may work while sync traffic is blocked.
 func withGossip(list []appfleet.Member, gossiped []gossip.Member) map[crm.NodeID]appfleet.Member {
 	known := map[crm.NodeID]appfleet.Member{}
 	for _, m := range list {
@@ -127,7 +135,7 @@ func (n *Node) gossiped() []gossip.Member {
 	return nil
 }
 
-// byMaster returns what the masters know of the nodes.
+// membersFromMaster returns the members as the masters see them.
 func (n *Node) byMaster(ctx context.Context) (out []appfleet.Member, err error) {
 	list, err := n.master.Members(ctx)
 	for _, m := range list {
@@ -136,8 +144,8 @@ func (n *Node) byMaster(ctx context.Context) (out []appfleet.Member, err error) 
 	return out, err
 }
 
-// inSession returns the nodes that a relay serves, and the master or relay that this
-// replica is connected to.
+// connectedMembers returns this replica's downstream nodes, if it is a relay, and its upstream master or
+// relay.
 func (n *Node) inSession(ctx context.Context) (out []appfleet.Member, err error) {
 	for _, below := range n.replica.Served() {
 		out = append(out, appfleet.Member{Node: below.Node, RTT: below.RTT, Heard: below.Heard})
@@ -194,7 +202,7 @@ func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Dura
 		return api.JoinToken{}, err
 	}
 	text, err := js.Encode()
-	return api.JoinToken{Token: text, Site: site, Role: role, Expires: n.env.Now().Add(ttl).UTC()}, err
+	return api.JoinToken{ID: js.Token.ID, Token: text, Site: site, Role: role, Expires: n.env.Now().Add(ttl).UTC()}, err
 }
 
 func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {

@@ -16,13 +16,12 @@ import (
 // InitOptions describe a new cluster and its first master.
 type InitOptions struct {
 	Settings config.Settings
-	Site     string // head office's site name, as in certificates and commands
-	Cluster  string // cluster id; empty: a random one
+	Site     string // name of the head office site, as used in certificates and commands
+	Cluster  string // cluster ID; random if empty
 }
 
-// Init makes the directory of a new cluster's first master: a CA, the node's
-// certificate, a gossip key and the first API token. The cluster itself starts
-// when the directory is first run.
+// Init creates the data directory of a new cluster's first master, with a CA, the node's certificate, a
+// gossip key and the first API token. The cluster is bootstrapped when the node first runs.
 func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	const op = "init"
@@ -39,7 +38,8 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 	if err := datadir.Prepare(op, dir); err != nil {
 		return datadir.Identity{}, err
 	}
-	id := datadir.Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country}
+	id := datadir.Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country,
+		Network: datadir.NetworkOf(o.Settings)}
 	if err := writeFirst(dir, id, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
 	}
@@ -49,12 +49,12 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 func newClusterID(env config.Env) string {
 	var b [6]byte
 	if _, err := io.ReadFull(env.Rand, b[:]); err != nil {
-		panic("node: no randomness for a cluster id: " + err.Error())
+		panic("server: generate cluster ID: " + err.Error())
 	}
 	return "tp-" + hex.EncodeToString(b[:])
 }
 
-// writeFirst writes what a joining node would be given.
+// writeInitialFiles generates the credentials that other nodes receive when they join.
 func writeFirst(dir string, id datadir.Identity, env config.Env) error {
 	ca, err := auth.NewCA(id.Cluster, env.Now(), env.Rand)
 	if err != nil {

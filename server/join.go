@@ -17,10 +17,10 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// Join makes a node in s.Dir with a one-use join string: it asks the masters
-// named there, in order, trusting only the pinned cluster CA, and writes the
-// identity they give. The role [auth.RoleRelay] makes a master that does not vote.
-// A directory that holds a node is refused before the token is spent.
+// Join creates a node in s.Dir using a single-use join string. It tries the masters listed in the string
+// in order, trusting only the pinned cluster CA, and writes the identity that it receives. The role
+// [auth.RoleRelay] creates a non-voting master. If the directory already contains a node, Join fails
+// without consuming the token.
 func Join(ctx context.Context, s config.Settings, role auth.Role, joinString string, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
 	js, err := auth.ParseJoinString(joinString)
@@ -52,13 +52,13 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 	}
 	n, err := auth.NewNode(got.Cert, key)
 	if err != nil {
-		return datadir.Identity{}, fmt.Errorf("join: the master's certificate: %w", err)
+		return datadir.Identity{}, fmt.Errorf("join: invalid certificate from the master: %w", err)
 	}
 	return writeJoined(s, role.Joined(), got, n, env)
 }
 
-// askAny tries the endpoints until one answers. A refusal ends the search: it
-// would be the same everywhere.
+// joinAny tries the endpoints until one responds. It stops at the first rejection, because every master
+// would reject the request too.
 func askAny(ctx context.Context, js auth.JoinString, ask *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
 	var unreachable []string
 	for _, addr := range js.Endpoints {
@@ -71,10 +71,10 @@ func askAny(ctx context.Context, js auth.JoinString, ask *syncproto.Join, env co
 		}
 		unreachable = append(unreachable, fmt.Sprintf("%s: %v", addr, err))
 	}
-	return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: "no master could admit the node; check the network and that a master runs: " + strings.Join(unreachable, "; ")}
+	return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: "no master is available; check the network and that a master is running: " + strings.Join(unreachable, "; ")}
 }
 
-// askAt asks the master at an address, whom config makes sure of.
+// sendJoin sends the request to the master at addr, which cfg authenticates.
 func askAt(ctx context.Context, addr string, cfg *tls.Config, ask *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
@@ -102,12 +102,12 @@ func askAt(ctx context.Context, addr string, cfg *tls.Config, ask *syncproto.Joi
 	case *syncproto.Refused:
 		return nil, &crm.Error{Code: crm.Code(f.Code), Op: "join", Item: ask.TokenID, Message: f.Message}
 	}
-	return nil, fmt.Errorf("the master answered with a %s frame", f.Kind())
+	return nil, fmt.Errorf("unexpected %s frame from the master", f.Kind())
 }
 
 func writeJoined(s config.Settings, role auth.Role, got *syncproto.Joined, n *auth.Node, env config.Env) (datadir.Identity, error) {
 	dir := s.Dir
-	id := datadir.Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters, City: s.City, Country: s.Country}
+	id := datadir.Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters, City: s.City, Country: s.Country, Network: datadir.NetworkOf(s)}
 	for _, p := range got.RaftPeers {
 		id.RaftPeers = append(id.RaftPeers, p.Address)
 	}
@@ -128,8 +128,8 @@ func writeJoined(s config.Settings, role auth.Role, got *syncproto.Joined, n *au
 	return id, datadir.WriteIdentity(dir, id)
 }
 
-// writeTrust keeps the cluster's CA: the key too at a master, which may admit
-// others.
+// writeCA stores the cluster's CA certificate. A master also stores the CA key, so that it can admit other
+// nodes.
 func writeTrust(dir string, got *syncproto.Joined) error {
 	if len(got.CAKey) > 0 {
 		ca, err := auth.RestoreCA(got.CACert, got.CAKey)
@@ -140,7 +140,7 @@ func writeTrust(dir string, got *syncproto.Joined) error {
 	}
 	cert, err := x509.ParseCertificate(got.CACert)
 	if err != nil {
-		return fmt.Errorf("the cluster's CA certificate: %w", err)
+		return fmt.Errorf("parse the cluster's CA certificate: %w", err)
 	}
 	return auth.WriteCACert(dir, cert)
 }

@@ -36,7 +36,13 @@ func (n *Node) openMaster(cert *auth.Node) error {
 		return err
 	}
 	listen := map[string]string{master.ListenSync: n.set.Listen.Sync, master.ListenRaft: n.set.Listen.Raft}
+	joinedAt := ""
+	if !n.id.Bootstrap { // the first master has not published an address yet
+		joinedAt = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
+	}
 	n.master, err = master.Open(master.Config{
+		JoinedRaftAddress: joinedAt,
+
 		Dir: n.set.Dir, Node: cert, CA: ca, CAKey: key, City: n.set.City, Country: n.set.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
 		SyncAddress: config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: config.Advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
@@ -50,26 +56,26 @@ func (n *Node) openMaster(cert *auth.Node) error {
 	return err
 }
 
-// bootstrap starts the cluster the first time its first master runs, and then
-// forgets that there was something to start.
+// bootstrap initializes the cluster when its first master first runs, and then clears the bootstrap flag
+// in node.json.
 func (n *Node) bootstrap(ctx context.Context) error {
 	stock := slices.Concat(catalog.Requests("cluster"), []crm.Request{catalog.Records("cluster"), catalog.PrivacyRecords("cluster")}, catalog.Dashboards("cluster"), catalog.Roles("cluster"))
 	if err := n.master.Bootstrap(ctx, master.Initial{Catalogue: stock}); err != nil {
 		if ctx.Err() != nil {
-			return nil // the next run goes on with it
+			return nil // the next start resumes the bootstrap
 		}
 		return err
 	}
-	n.log().Info("the cluster has begun", "cluster", n.id.Cluster)
+	n.log().Info("cluster bootstrapped", "cluster", n.id.Cluster)
 	id := n.id
 	id.Bootstrap = false
 	return datadir.WriteIdentity(n.set.Dir, id)
 }
 
-// serves reports whether the node serves replicas.
+// servesReplicas reports whether the node is a master or a relay.
 func (n *Node) serves() bool { return n.id.Role == auth.RoleMaster || n.set.Relay }
 
-// relay says how a replica serves others, nil if it does not.
+// relay returns the replica's relay configuration, or nil if it is not a relay.
 func (n *Node) relay(cert *auth.Node, ca *x509.Certificate) *replica.Relay {
 	if !n.serves() {
 		return nil
@@ -96,19 +102,19 @@ func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
 	}
 	n.replica, err = replica.Open(replica.Config{
 		Dir: n.set.DataPath(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
-		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.env.Protocol, Relay: n.relay(cert, ca),
+		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.env.Protocol, Relay: n.relay(cert, ca), BackoffMax: n.env.MaxBackoff,
 		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purge, Witness: n.witness(),
 	})
 	return err
 }
 
-// purge removes what this node keeps beside its records of those that are purged or erased: the
-// files of jobs, and the keys of sealed fields. A node that does not serve yet does so before it
-// acknowledges an erasure, for which it has to serve.
+// purge removes the data of purged or erased records that is kept outside the store: job files and field
+// encryption keys. A node that is not ready yet skips the keys. It removes them before it acknowledges an
+// erasure, which it can only do once it is ready.
 func (n *Node) purge(ctx context.Context) error {
-	if n.replica != nil && n.keys.Ring().Empty() { // it has just started; files of jobs open by keys
-		if err := n.keySync.fetch(ctx, n.above()); err != nil { // not every node has such files
-			n.log().Debug("no keys of sealed fields were fetched", "error", err)
+	if n.replica != nil && n.keys.Ring().Empty() { // just started; the keys are needed to decrypt job files
+		if err := n.keySync.fetch(ctx, n.above()); err != nil { // not fatal: the node may have no job files
+			n.log().Debug("failed to fetch field encryption keys", "error", err)
 		}
 	}
 	if n.keys != nil && n.bare().Ready() == nil {
@@ -122,8 +128,8 @@ func (n *Node) purge(ctx context.Context) error {
 	return n.jobs.Purge(ctx)
 }
 
-// masters returns the sync addresses to try: those gossip has measured, nearest
-// first, then those known from settings and joining.
+// masters returns the sync addresses to try: first the masters that gossip has measured, nearest first,
+// and then those from the settings and from the join response.
 func (n *Node) masters() []string {
 	var out []string
 	if n.gossip != nil {
@@ -143,14 +149,15 @@ func (n *Node) masters() []string {
 	return out
 }
 
-// gossipConfig returns nil where gossip is off or the node was given no key.
+// gossipConfig returns the gossip configuration, or nil if gossip is disabled or the node has no gossip
+// key.
 func (n *Node) gossipConfig() (*gossip.Config, error) {
 	if n.set.Listen.Gossip == "" {
 		return nil, nil
 	}
 	key, err := os.ReadFile(n.set.Path("gossip.key"))
 	if errors.Is(err, fs.ErrNotExist) {
-		n.log().Warn("gossip is off: this node was given no gossip key")
+		n.log().Warn("gossip is disabled: this node has no gossip key")
 		return nil, nil
 	}
 	if err != nil {
@@ -171,7 +178,7 @@ func (n *Node) gossipConfig() (*gossip.Config, error) {
 	return c, n.simulateGossip(c)
 }
 
-// simulateGossip carries gossip over the injected network.
+// simulateGossip routes gossip over the injected network.
 func (n *Node) simulateGossip(c *gossip.Config) error {
 	pc, err := n.env.ListenPacket(n.set.Listen.Gossip)
 	if err != nil {
@@ -185,8 +192,8 @@ func (n *Node) simulateGossip(c *gossip.Config) error {
 	return nil
 }
 
-// gossipSeeds are the masters' hosts at this node's own gossip port: gossip
-// uses one port throughout a cluster.
+// gossipSeeds returns the masters' hosts combined with this node's gossip port. All nodes of a cluster use
+// the same gossip port.
 func (n *Node) gossipSeeds() []string {
 	_, port, err := net.SplitHostPort(n.set.Listen.Gossip)
 	if err != nil {

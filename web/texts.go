@@ -11,11 +11,11 @@ import (
 //go:embed src/locales/*.po src/signin/locales/*.po
 var catalogues embed.FS
 
-// Languages are those that the app speaks.
+// Languages lists the languages that the app is translated into.
 var Languages = []string{"en", "fr", "es", "sk"}
 
-// Texts are those of the app in one language, by what they are known as: the English text or, of a label in
-// the schema, "label/Account".
+// Texts holds the app's messages in one language, by message ID. The ID is the English text, or a key such
+// as "label/Account" for a schema label.
 type Texts struct {
 	Language string
 	texts    map[string]string
@@ -23,7 +23,8 @@ type Texts struct {
 
 var app, signIn = catalogue("src/locales/"), catalogue("src/signin/locales/")
 
-// catalogue returns how to get the texts in dir by language. They are read when they are first wanted.
+// loadCatalogs returns a function that returns the message catalogs in dir, by language. They are parsed
+// on first use.
 func catalogue(dir string) func() map[string]*Texts {
 	return sync.OnceValue(func() map[string]*Texts {
 		out := map[string]*Texts{}
@@ -38,10 +39,11 @@ func catalogue(dir string) func() map[string]*Texts {
 	})
 }
 
-// In returns the texts in the first of the wanted languages that there is, as "sk" or "fr-CA", else in English.
+// In returns the texts in the first supported language of wanted, or in English if there is none.
+// Languages are tags such as "sk" or "fr-CA".
 func In(wanted ...string) *Texts { return first(app(), wanted) }
 
-// SignIn is In for the pages on which people sign in.
+// SignIn is like In, for the sign-in pages.
 func SignIn(wanted ...string) *Texts { return first(signIn(), wanted) }
 
 func first(by map[string]*Texts, wanted []string) *Texts {
@@ -53,13 +55,14 @@ func first(by map[string]*Texts, wanted []string) *Texts {
 	return by["en"]
 }
 
-// JSON returns all texts as one object, for a script.
+// JSON returns all texts as one JSON object, for use in a script.
 func (t *Texts) JSON() (string, error) {
 	b, err := json.Marshal(t.texts)
 	return string(b), err
 }
 
-// Say returns a text with what its places, as {time}, stand for: pairs of a name and a text.
+// Say translates text and fills in its placeholders, such as {time}. The remaining arguments are pairs of
+// a placeholder name and its value.
 func (t *Texts) Say(text string, places ...string) string {
 	said := text
 	if known := t.texts[text]; known != "" {
@@ -71,10 +74,10 @@ func (t *Texts) Say(text string, places ...string) string {
 	return said
 }
 
-// Label returns a label of the schema, and Choice that of an option: as it is where it is none of the stock.
+// Label translates a built-in schema label. It returns a custom label unchanged.
 func (t *Texts) Label(text string) string { return t.stock("label/", text) }
 
-// Choice is Label for an option.
+// Choice is like Label, for the label of an option.
 func (t *Texts) Choice(text string) string { return t.stock("choice/", text) }
 
 func (t *Texts) stock(kind, text string) string {
@@ -84,7 +87,7 @@ func (t *Texts) stock(kind, text string) string {
 	return text
 }
 
-// parse reads a catalogue of gettext without contexts and plurals, which the app has none of.
+// parse parses a gettext PO file. It does not support contexts or plurals, which the app does not use.
 func parse(text string) map[string]string {
 	out := map[string]string{}
 	var id string

@@ -5,9 +5,9 @@ import "testing"
 func TestTexts(t *testing.T) {
 	for _, c := range []struct{ language, got, want string }{
 		{"fr-CA", In("fr-CA").Label("Account"), "Compte"},
-		{"none of ours", In("xx", "").Label("Account"), "Account"},
-		{"a label of one's own", In("fr").Label("Our box"), "Our box"},
-		{"places", In("en").Say("{seconds} s ago", "seconds", "5"), "5 s ago"},
+		{"unsupported language", In("xx", "").Label("Account"), "Account"},
+		{"custom label", In("fr").Label("Our box"), "Our box"},
+		{"placeholders", In("en").Say("{seconds} s ago", "seconds", "5"), "5 s ago"},
 	} {
 		if c.got != c.want {
 			t.Errorf("%s: %q, want %q", c.language, c.got, c.want)

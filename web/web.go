@@ -1,4 +1,4 @@
-// Package web holds the browser app, which `make web` builds from the TypeScript beside it.
+// Package web embeds the web app, which `make web` builds from the TypeScript in this directory.
 package web
 
 import (
@@ -9,8 +9,8 @@ import (
 //go:embed all:dist
 var built embed.FS
 
-// Files returns the files of the app: index.html and assets/. There are none in a program that was
-// built without the app.
+// Files returns the app's files: index.html and assets/. They are missing if the binary was built without
+// the app.
 func Files() fs.FS {
 	sub, err := fs.Sub(built, "dist")
 	if err != nil {

@@ -58,9 +58,19 @@ type Finding struct {
 
 // A JoinToken is what lets one new node join; Token is a secret until used.
 type JoinToken struct {
+	ID      string    `json:"id"` // not secret; identifies the token in lists and for revocation
 	Token   string    `json:"token"`
 	Site    string    `json:"site"`
 	Role    string    `json:"role"`
+	Expires time.Time `json:"expires"`
+}
+
+// JoinTokenInfo describes a join token without its secret.
+type JoinTokenInfo struct {
+	ID      string    `json:"id"`
+	Site    string    `json:"site"`
+	Role    string    `json:"role" enum:"master,replica"`
+	Status  string    `json:"status" enum:"open,used,revoked,expired"`
 	Expires time.Time `json:"expires"`
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// newAuditDir makes the directory of a node at which Ana has seen ten records and was
-// refused one.
+// newAuditDir creates a node directory whose audit log has ten successful reads and one denied read by
+// Ana.
 func newAuditDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -26,7 +26,8 @@ func newAuditDir(t *testing.T) string {
 	return dir
 }
 
-// see has Ana do that at the node in dir, and returns the head of its log.
+// appendReads appends ten successful reads and one denied read to the audit log in dir, and returns its
+// tree head.
 func see(t *testing.T, dir string, n *auth.Node) audit.Head {
 	t.Helper()
 	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit"), Signer: n.NoteSigner(), Now: func() time.Time { return noon }})
@@ -42,7 +43,7 @@ func see(t *testing.T, dir string, n *auth.Node) audit.Head {
 	return l.Head()
 }
 
-// newMember gives the directory the certificates of a node, which it returns.
+// newMember writes node certificates to dir and returns the node.
 func newMember(t *testing.T, dir string) *auth.Node {
 	t.Helper()
 	ca, err := auth.NewCA("shop", noon, rand.Reader)
@@ -70,23 +71,23 @@ func TestAudit_Query(t *testing.T) {
 	out := ok(t, nil, "audit", "query", "--dir", dir, "--record", crm.RecordID{7}.String())
 	wants(t, out, "ana", "open", crm.RecordID{7}.String())
 	if strings.Contains(out, crm.RecordID{6}.String()) {
-		t.Errorf("another record is there:\n%s", out)
+		t.Errorf("output includes another record:\n%s", out)
 	}
 	wants(t, ok(t, nil, "audit", "query", "--dir", dir, "--outcome", "any", "-o", "json"), `"number": 10`, "forbidden")
 	if out = ok(t, nil, "audit", "query", "--dir", dir, "--limit", "2"); strings.Count(out, "ana") != 2 || !strings.Contains(out, "forbidden") {
-		t.Errorf("the newest two are\n%s", out)
+		t.Errorf("--limit 2: want the two newest entries, got\n%s", out)
 	}
 	since := noon.Add(3 * time.Hour).Format(time.RFC3339)
 	if out = ok(t, nil, "audit", "export", "--dir", dir, "--since", since); strings.Count(out, "\n") != 8 || !strings.HasPrefix(out, `{"time":"`) {
-		t.Errorf("exported\n%s", out)
+		t.Errorf("unexpected export:\n%s", out)
 	}
 	if r := tradepost(t, nil, "", "audit", "query", "--dir", dir, "--since", "monday"); r.code != cli.ExitUsage {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-// TestAudit_Proof: an auditor with ca.crt and the proof needs nothing else; a log
-// that was changed is found, also against a head that was noted before.
+// TestAudit_Proof checks that an auditor needs only ca.crt to verify a proof, and that tampering with the
+// log is detected, including against a previously recorded tree head.
 func TestAudit_Proof(t *testing.T) {
 	dir, auditor := newAuditDir(t), t.TempDir()
 	proof, ca := filepath.Join(auditor, "proof.txt"), filepath.Join(auditor, "shop.crt")
@@ -98,59 +99,59 @@ func TestAudit_Proof(t *testing.T) {
 	t.Logf("with the proof and ca.crt only:\n%s", checked)
 	must(t, os.WriteFile(proof, []byte(strings.Replace(text, `"ana"`, `"eve"`, 1)), 0o600))
 	if r := tradepost(t, nil, "", "audit", "verify", "--proof", proof, "--ca", ca); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
-		t.Errorf("a changed proof: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("tampered proof: exit %d\n%s", r.code, r.stderr)
 	} else {
-		t.Logf("with another name in the proof:\n%s", r.stderr)
+		t.Logf("with a different actor in the proof:\n%s", r.stderr)
 	}
 
 	wants(t, ok(t, nil, "audit", "verify", "--dir", dir), "0 to 10")
 	r := tradepost(t, nil, "", "audit", "verify", "--dir", dir, "--head", fmt.Sprintf("20:%s", strings.Repeat("A", 43)+"="))
 	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 11 to 19: cut off") {
-		t.Errorf("a log that was cut off: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("truncated log: exit %d\n%s", r.code, r.stderr)
 	}
 	log := filepath.Join(dir, "audit", "0000000000000000.log")
 	b := readFile(t, log)
 	b[len(b)-20] ^= 1
 	must(t, os.WriteFile(log, b, 0o600))
 	if r := tradepost(t, nil, "", "audit", "verify", "--dir", dir); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
-		t.Errorf("a changed log: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("tampered log: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-// TestAudit_Told: a log that its node has signed, but that is not the one of which the
-// others were told, is found, also when they were told of the new one since.
+// TestAudit_PublishedHeads checks that a validly signed log is rejected if it contradicts a published tree
+// head, even if a matching head was published later.
 func TestAudit_Told(t *testing.T) {
-	dir, d := newAuditDir(t), newDesk(t) // which has a replica, node 1
+	dir, d := newAuditDir(t), newDesk(t) // has one replica, node 1
 	isNodeOne(t, dir)
 	tell := d.tellHead
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--told"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "told the others of no head") {
-		t.Errorf("nothing was told: exit %d\n%s", r.code, r.stderr)
+	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "told the others of no head") {
+		t.Errorf("no published head: exit %d\n%s", r.code, r.stderr)
 	}
 	now, err := audit.Verify(filepath.Join(dir, "audit"), audit.Known{Signers: signersOf(t, dir)})
 	must(t, err)
 	tell(now.Head)
-	wants(t, ok(t, d, "audit", "verify", "--dir", dir, "--told"), "heads that fit  2")
+	wants(t, ok(t, d, "audit", "verify", "--dir", dir, "--published"), "heads that fit  2")
 	tell(audit.Head{Size: 4})
 	tell(now.Head)
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--told"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
-		t.Errorf("another log was told of before: exit %d\n%s", r.code, r.stderr)
+	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
+		t.Errorf("earlier published head of a different log: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-// isNodeOne makes dir that of the replica that a desk has.
+// writeNodeOneIdentity makes dir the data directory of node 1, the replica that every testNode knows.
 func isNodeOne(t *testing.T, dir string) {
 	t.Helper()
 	must(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":1,"cluster":"shop","role":"replica","site":"lisbon","node":1,"masters":["hq:7400"]}`), 0o600))
 }
 
-// tellHead has node 1 tell the others of a head.
+// publishHead publishes h as the audit log tree head of node 1.
 func (d *desk) tellHead(h audit.Head) {
 	d.mustCommit(crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: crm.RecordID{2},
 		Seen: crm.Token{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: crm.NodeWitness, Value: crm.TextValue(h.String())}}}}})
 }
 
-// TestAudit_Cosign: an auditor with ca.crt sees which other sites have signed; they sign only
-// what is of one log with all that they were told.
+// TestAudit_Cosign checks that an auditor with ca.crt can see which sites cosigned a proof, and that a
+// node cosigns only if the proof is consistent with every published tree head.
 func TestAudit_Cosign(t *testing.T) {
 	ca, err := auth.NewCA("shop", noon, rand.Reader)
 	must(t, err)
@@ -161,13 +162,13 @@ func TestAudit_Cosign(t *testing.T) {
 	isNodeOne(t, lisbon)
 	d := newDesk(t)
 	d.tellHead(see(t, lisbon, n))
-	see(t, lisbon, n) // nobody was told of that yet
+	see(t, lisbon, n) // these entries are not published yet
 
 	proof, crt := filepath.Join(auditor, "proof.txt"), filepath.Join(auditor, "shop.crt")
 	must(t, os.WriteFile(crt, readFile(t, filepath.Join(hq, "ca.crt")), 0o600))
 	save := func(text string) { must(t, os.WriteFile(proof, []byte(text), 0o600)) }
 	check := func() string { return ok(t, nil, "audit", "verify", "--proof", proof, "--ca", crt) }
-	save(ok(t, d, "audit", "prove", "15", "--dir", lisbon, "--told"))
+	save(ok(t, d, "audit", "prove", "15", "--dir", lisbon, "--published"))
 	wants(t, check(), "only the node itself")
 	save(ok(t, d, "audit", "cosign", proof, "--dir", beside))
 	wants(t, check(), "spiffe://shop/replica/lisbon/2, of the same site")
@@ -175,10 +176,10 @@ func TestAudit_Cosign(t *testing.T) {
 	wants(t, check(), "spiffe://shop/replica/lisbon/2, of the same site; spiffe://shop/master/hq/3, of site hq")
 	t.Logf("with the proof and ca.crt only:\n%s", check())
 
-	save(ok(t, d, "audit", "prove", "3", "--dir", lisbon, "--told"))
-	d.tellHead(audit.Head{Size: 11}) // of another log
+	save(ok(t, d, "audit", "prove", "3", "--dir", lisbon, "--published"))
+	d.tellHead(audit.Head{Size: 11}) // the head of a different log
 	if r := tradepost(t, d, "", "audit", "cosign", proof, "--dir", hq); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
-		t.Errorf("another log was told of: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("published head of a different log: exit %d\n%s", r.code, r.stderr)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// backupSettings writes a new private key, and settings that back up for it.
+// backupSettings writes a new private key, and a config file that encrypts backups to that key.
 func backupSettings(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: backup-settings FILE TARGET KEY-FILE")

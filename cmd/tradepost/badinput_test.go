@@ -34,10 +34,10 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// TestBadInput generates bad values from the schema, for every field of every entity, and sends each
-// by every channel that can write the field. All must return the same code and store nothing.
-// With -short it takes the first value of each kind of fault, as a creation or an update in turn, and
-// two fields that the portal can write.
+// TestBadInput generates invalid values from the schema for every field of every entity, and sends each
+// through every channel that can write the field. All channels must return the same code and store
+// nothing. With -short, it tests only the first value of each kind of fault, alternating between create
+// and update, plus two fields that the portal can write.
 func TestBadInput(t *testing.T) { synctest.Test(t, testBadInput) }
 
 func testBadInput(t *testing.T) {
@@ -80,7 +80,7 @@ type badValue struct {
 	fault       string
 	field, text string
 	want        crm.Code
-	only        string // "create" or "update" if the other may accept it
+	only        string // "create" or "update" if the other operation may accept the value
 	decided     bool   // it is refused only once the rest of the record is valid
 }
 
@@ -173,8 +173,8 @@ func (b *inputRig) post(c *client.Client, path string, body, into any) {
 	must(b.t, json.NewDecoder(resp.Body).Decode(into))
 }
 
-// systemMade are the entities whose records only the system or a dedicated command creates. They
-// get the bad values that are refused before the record is looked at.
+// systemEntities are the entities whose records only the system or a dedicated command creates. They are
+// tested only with values that are rejected before the record is read.
 var systemMade = []string{"entity", "field", "attention", "erasure"}
 
 // goodValues are the values that a valid record needs beyond what the schema says. "@entity" stands
@@ -196,8 +196,8 @@ var goodValues = map[string]inputRow{
 	"report_schedule": {"report": "@saved_report", "to": "ana@example.com"},
 }
 
-// badByMeaning are bad values that the schema's kinds and limits do not describe, by field or by
-// entity and field.
+// semanticBadValues are invalid values that cannot be derived from the schema's kinds and limits, keyed by
+// "field" or "entity.field".
 var badByMeaning = map[string][]badValue{
 	"time_zone":            {{fault: "unknown time zone", text: "Mars/Olympus", want: crm.CodeInvalid}, {fault: "local time zone", text: "Local", want: crm.CodeInvalid}},
 	"account.territory":    {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
@@ -206,7 +206,7 @@ var badByMeaning = map[string][]badValue{
 	"saved_view.filter":    {{fault: "malformed filter", text: "name ==", want: crm.CodeInvalid}},
 	"saved_report.entity":  {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, only: "create"}},
 	"report_schedule.hour": {{fault: "hour out of range", text: "24", want: crm.CodeInvalid}},
-	"report_schedule.to":   {{fault: "not a list of e-mail addresses", text: "ana", want: crm.CodeInvalid}},
+	"report_schedule.to":   {{fault: "not a list of email addresses", text: "ana", want: crm.CodeInvalid}},
 	"feedback.score":       {{fault: "score off the scale", text: "11", want: crm.CodeInvalid}},
 }
 
@@ -273,7 +273,7 @@ func (b *inputRig) badValues(e *crm.Entity) []badValue {
 	for _, f := range e.Fields {
 		for _, bad := range b.badValuesOf(e, f) {
 			bad.field = f.Name
-			if f.Immut && bad.decided && bad.only == "" { // any change of it is refused
+			if f.Immut && bad.decided && bad.only == "" { // any update is rejected, regardless of the value
 				bad.only = "create"
 			}
 			all = append(all, bad)
@@ -325,15 +325,15 @@ func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
 			invalid("control character in a choice", "a\x01b")
 		}
 	case crm.Email:
-		invalid("not an e-mail address", "ana.example.com")
-		tooLarge("e-mail address too long", "ana@"+long)
+		invalid("not an email address", "ana.example.com")
+		tooLarge("email address too long", "ana@"+long)
 	case crm.URL:
 		invalid("not a web address", "ftp://example.com")
 	case crm.Phone:
 		invalid("not a phone number", "none")
 	case crm.File:
 		invalid("not base64", "***")
-	case crm.Link: // text that is not an id is not bad everywhere: the CLI and imports look it up as a key
+	case crm.Link: // non-ID text is not always invalid: the CLI and imports look it up as a key
 		if e.Name+"."+f.Name != "order.credit_limit" { // derived: any value is replaced
 			decided("dangling link", crm.RecordID{0: 0xff, 15: 1}.String(), crm.CodeNotFound, "")
 		}
@@ -348,7 +348,7 @@ func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
 	case f.Required && !f.Immut:
 		decided("required value cleared", "", crm.CodeRequired, "update")
 	}
-	if f.Unique && !f.Immut && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) { // an import that creates would update the holder
+	if f.Unique && !f.Immut && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) { // on create, an import would update the existing record instead
 		decided("duplicate value", "", crm.CodeDuplicateKey, "update")
 	}
 	if f.Immut && f.Kind == crm.Text && f.Required {
@@ -370,7 +370,7 @@ func (b *inputRig) check(ch inputChannel, e *crm.Entity, bad badValue) bool {
 	if ch.op == "create" {
 		row, id = b.goodRow(e), ""
 	}
-	if e.Name == "report_schedule" && bad.field == "dashboard" { // it has one or the other
+	if e.Name == "report_schedule" && bad.field == "dashboard" { // a schedule has either a report or a dashboard
 		delete(row, "report")
 	}
 	if row[bad.field] = bad.text; bad.want == crm.CodeDuplicateKey {
@@ -390,7 +390,8 @@ func (b *inputRig) check(ch inputChannel, e *crm.Entity, bad badValue) bool {
 	return true
 }
 
-// removeJobs keeps the list of jobs short, which every import reads.
+// removeJobs deletes all jobs after an import. Every import reads the job list, so a long list would slow
+// the test.
 func (b *inputRig) removeJobs(ch inputChannel) {
 	if !strings.HasPrefix(ch.name, "import") {
 		return
@@ -444,7 +445,7 @@ func (b *inputRig) changedSince(rev crm.Rev, ch inputChannel, target string) (no
 			if err != nil || rec.Stamp.Rev <= rev {
 				return err
 			}
-			log := ch.name == "mass update" && rec.Entity == catalog.MassUpdate && rec.ID.String() != target
+			log := ch.name == "record mass update" && rec.Entity == catalog.MassUpdate && rec.ID.String() != target
 			if !log && (rec.Stamp.Actor == "admin" || access.IsCustomer(rec.Stamp.Actor)) { // not the node itself
 				entities = append(entities, rd.Schema().EntityByID(rec.Entity).Name)
 			}
@@ -456,7 +457,7 @@ func (b *inputRig) changedSince(rev crm.Rev, ch inputChannel, target string) (no
 }
 
 func (b *inputRig) channels() []inputChannel {
-	out := []inputChannel{{"mass update", "update", b.byMassUpdate}}
+	out := []inputChannel{{"record mass update", "update", b.byMassUpdate}}
 	for _, op := range []string{"create", "update"} {
 		out = append(out, inputChannel{"API " + op, op, b.byAPI(b.staff)}, inputChannel{"mutation " + op, op, b.byMutation},
 			inputChannel{"CLI " + op, op, b.byCLI}, inputChannel{"import " + op, op, b.byImport}, inputChannel{"portal " + op, op, b.byAPI(b.portal)})
@@ -550,7 +551,7 @@ func (b *inputRig) byImport(entity, id string, row inputRow) *crm.Error {
 	args := []string{"import", "-o", "json", entity}
 	if id != "" {
 		row["id"], args = id, append(args, "--key", "id", "--mode", "update")
-	} else { // a column that is left out, so that no row is empty and no file repeats an earlier one
+	} else { // add an ignored column, so that no row is empty and every file is unique
 		b.serial++
 		row["serial"], args = fmt.Sprint(b.serial), append(args, "--map", "serial=")
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// fileIn writes a file with a name of its own, whose ending says what it is.
+// tempFile writes a file with the given name to a new temporary directory. The extension determines its
+// format.
 func fileIn(t *testing.T, name, content string) string {
 	t.Helper()
 	name = filepath.Join(t.TempDir(), name)
@@ -80,8 +81,8 @@ func TestImportCards(t *testing.T) {
 	wants(t, out, "Ann", "Acme", "=1+1", "Bo", "Null", "Bolt", "+47 22 12 34 56", "Kit", "NULL")
 }
 
-// Two branches make a company of one name each, because neither may hold what the
-// other made; whoever makes it again finds their own.
+// Two replicas that auto-create a linked account with the same name must use different IDs, because
+// neither may have access to the other's record. A repeated import on one replica finds its own record.
 func TestMadeLinksOfTwoBranches(t *testing.T) {
 	lisbon, porto := newDesk(t), newDeskAt(t, "porto")
 	name := fileIn(t, "ann.vcf", "BEGIN:VCARD\nN:Berg;Ann\nORG:Acme\nEND:VCARD\n")
@@ -91,23 +92,23 @@ func TestMadeLinksOfTwoBranches(t *testing.T) {
 	}
 	id := made(lisbon)
 	if made(porto) == id {
-		t.Errorf("both made %s: the masters refuse the second, and who works there", id)
+		t.Errorf("both replicas created account %s; the masters would reject the second one and its contacts", id)
 	}
 	if ok(t, lisbon, "export", "contact", "--fields", "id,external_id") == ok(t, porto, "export", "contact", "--fields", "id,external_id") {
-		t.Error("both have Ann under one key: the masters refuse the second, and who came in with her")
+		t.Error("both replicas gave the contact the same key; the masters would reject the second one and its batch")
 	}
 	ok(t, lisbon, "record", "update", "account", id, "name=Acme AS")
 	if got := made(lisbon); got != id {
-		t.Errorf("%s was made beside %s, which was renamed", got, id)
+		t.Errorf("created %s instead of reusing the renamed account %s", got, id)
 	}
 	ok(t, lisbon, "record", "delete", "account", id, "--yes")
 	bo := fileIn(t, "bo.vcf", "BEGIN:VCARD\nN:Dahl;Bo\nORG:Acme\nEND:VCARD\n")
 	if got := counted(t, lisbon, cli.ExitFailed, "contact", bo, "--create-links", "account"); got.Failures[0].Code != crm.CodeDeleted {
-		t.Errorf("someone new works for a company that was deleted: %+v", got)
+		t.Errorf("new contact for a deleted account: %+v", got)
 	}
 }
 
-// What a card does not say stays; an address and a name are said whole.
+// Fields that a vCard omits keep their values. An address or a name is replaced as a whole.
 func TestImportCardsKeepsWhatTheyDoNotSay(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "record", "create", "contact", "external_id=ann", "first_name=Ann", "middle_name=Mari", "last_name=Berg", "phone=+47 22 12 34 56",
@@ -116,23 +117,23 @@ func TestImportCardsKeepsWhatTheyDoNotSay(t *testing.T) {
 		return fileIn(t, "ann.vcf", "BEGIN:VCARD\nUID:ann\n"+lines+"END:VCARD\n")
 	}
 	if got := counted(t, d, cli.ExitOK, "contact", card("N:Berg;Ann;Mari\n")).Counts; got != (api.Counts{Unchanged: 1}) {
-		t.Errorf("a card that says less: %+v", got)
+		t.Errorf("card with fewer fields: %+v", got)
 	}
 	counted(t, d, cli.ExitOK, "contact", card("N:Berg;Ann\nADR:;;;Bergen\n"))
 	out := ok(t, d, "export", "contact")
 	wants(t, out, "likes tea", "+47 22 12 34 56", "Bergen")
 	for _, gone := range []string{"Oslo", "Mari"} {
 		if strings.Contains(out, gone) {
-			t.Errorf("%s is still there:\n%s", gone, out)
+			t.Errorf("%s was not cleared:\n%s", gone, out)
 		}
 	}
 	counted(t, d, cli.ExitOK, "contact", csvIn(t, "external_id,Remark,phone\nann,,\n"), "--map", "Remark=description?")
 	if out = ok(t, d, "export", "contact"); !strings.Contains(out, "likes tea") || strings.Contains(out, "+47") {
-		t.Errorf("a CSV column that may be silent:\n%s", out)
+		t.Errorf("optional CSV column:\n%s", out)
 	}
 }
 
-// A cell that need not say anything does not cost a row that has a key.
+// An invalid value in an optional column is skipped and does not fail a row that has a key.
 func TestImportLeavesOut(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "record", "create", "account", "external_id=A", "name=Acme", "phone=+47 22 12 34 56")
@@ -143,7 +144,7 @@ func TestImportLeavesOut(t *testing.T) {
 	}
 	wants(t, ok(t, d, "export", "account"), "Acme AS", "+47 22 12 34 56")
 	if got := counted(t, d, cli.ExitFailed, "account", csvIn(t, "name,phone?\nBolt,none\n")).Counts; got != (api.Counts{Failed: 1}) {
-		t.Errorf("without a key, which makes a second record of a corrected row: %+v", got)
+		t.Errorf("without a key (importing the corrected row would create a duplicate): %+v", got)
 	}
 	got = counted(t, d, cli.ExitFailed, "account", csvIn(t, "external_id,billing_address.city?\nA,Os\vlo\n"))
 	if got.Counts != (api.Counts{Unchanged: 1, Partial: 1}) {
@@ -151,12 +152,12 @@ func TestImportLeavesOut(t *testing.T) {
 	}
 	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,Phone?\nA,\n"))
 	if out := ok(t, d, "export", "account"); strings.Contains(out, "+47") {
-		t.Errorf("a header that ends in a question mark is taken for a path:\n%s", out)
+		t.Errorf("a header that ends in a question mark was treated as an optional column:\n%s", out)
 	}
 }
 
-// An export goes back into its node without a change, and through another node
-// into the same file.
+// Importing an export into the same node changes nothing. Importing it into another node and exporting it
+// again produces the same file.
 func TestExportCardsRoundTrip(t *testing.T) {
 	d, other := newDesk(t), newDesk(t)
 	ok(t, d, "record", "create", "account", "external_id=A", "name=Acme; Sons, Ltd", "phone=+47 22 12 34 56", "website=https://example.com/a,b", "tags=a,b",
@@ -175,12 +176,12 @@ func TestExportCardsRoundTrip(t *testing.T) {
 		name := fileIn(t, "export."+c.ending, first)
 		got := counted(t, d, cli.ExitOK, c.entity, name).Counts
 		if got != (api.Counts{Unchanged: got.Rows()}) || got.Rows() < 2 {
-			t.Errorf("%s as %s: the same node takes its export as a change: %+v\n%s", c.entity, c.format, got, first)
+			t.Errorf("%s as %s: importing the node's own export changed records: %+v\n%s", c.entity, c.format, got, first)
 		}
 		if c.format == "vcard3" {
 			continue
 		}
-		if c.entity == "contact" { // over there two accounts have the name of the link, too
+		if c.entity == "contact" { // on the other node too, the link's name matches two accounts
 			name = fileIn(t, "export.vcf", strings.ReplaceAll(first, `ORG:Acme\; Sons\, Ltd`, "ORG:Bolt"))
 			first = read(t, name)
 		}
@@ -196,7 +197,7 @@ func TestExportCardsRoundTrip(t *testing.T) {
 	}
 }
 
-// sortedCards returns the items of a file in an order that no id decides.
+// sortedCards returns the items of a file in an order that does not depend on record IDs.
 func sortedCards(s string) []string {
 	cards := strings.SplitAfter(s, "\r\nEND:V")
 	slices.Sort(cards)
@@ -228,7 +229,7 @@ func TestCardsForTheWrongEntity(t *testing.T) {
 	}
 }
 
-// The commands of docs/import.md do what the page says.
+// TestDocumentedCards runs the vCard and calendar commands in docs/import.md.
 func TestDocumentedCards(t *testing.T) {
 	d := newDesk(t)
 	dir := t.TempDir()
@@ -247,16 +248,16 @@ func TestDocumentedCards(t *testing.T) {
 func TestImportCardsResumes(t *testing.T) {
 	var b strings.Builder
 	for i := range 250 {
-		fmt.Fprintf(&b, "BEGIN:VCARD\nN:Berg %d\nTEL:%d\nEND:VCARD\n", i, i*100) // the first has no number that can be
+		fmt.Fprintf(&b, "BEGIN:VCARD\nN:Berg %d\nTEL:%d\nEND:VCARD\n", i, i*100) // the first phone number is invalid
 	}
 	d := newDesk(t)
 	name := fileIn(t, "people.vcf", b.String())
 	d.commits, d.failAt = 0, 2
 	if r := tradepost(t, d, "", "import", "contact", name); r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "0 of 250 rows are done") {
-		t.Fatalf("cut off: exit %d\n%s", r.code, r.stderr)
+		t.Fatalf("interrupted import: exit %d\n%s", r.code, r.stderr)
 	}
 	if got := counted(t, d, cli.ExitFailed, "contact", name, "--resume").Counts; got != (api.Counts{Created: 250, Partial: 1}) {
-		t.Errorf("continued: %+v", got)
+		t.Errorf("resumed import: %+v", got)
 	}
 }
 
@@ -284,8 +285,7 @@ func TestCardEncodings(t *testing.T) {
 	}
 }
 
-// Every file of the public corpora goes through a node, and what the node exports
-// then it takes back without a change.
+// Every file in the public corpora is imported. Importing the resulting export must change nothing.
 func TestCorporaRoundTrip(t *testing.T) {
 	d := newDesk(t)
 	for _, c := range []struct{ corpus, ending, entity, format string }{
@@ -315,7 +315,7 @@ func TestCorporaRoundTrip(t *testing.T) {
 		first := ok(t, d, "export", c.entity, "--format", c.format)
 		got := counted(t, d, cli.ExitOK, c.entity, fileIn(t, "export"+c.ending, first)).Counts
 		if got != (api.Counts{Unchanged: got.Rows()}) || got.Rows() == 0 {
-			t.Errorf("%s: the export is a change: %+v", c.entity, got)
+			t.Errorf("%s: importing the export changed records: %+v", c.entity, got)
 		}
 		if second := ok(t, d, "export", c.entity, "--format", c.format); second != first {
 			t.Errorf("%s: a second export differs", c.entity)

@@ -38,10 +38,21 @@ func rootCommand(c *cli.Env) *cobra.Command {
 			root.AddCommand(cmd)
 		}
 	}
+	group("start", "Getting Started:", []*cobra.Command{agent.DevCommand(c), cli.ContextCommand(c)})
+	root.SetCompletionCommandGroupID("start")
+	root.SetHelpCommandGroupID("start") // without a group, it adds an empty section to --help
 	group("data", "Data Commands:", data.Commands(c))
 	group("access", "Access Control Commands:", access.Commands(c))
 	group("cluster", "Cluster Management Commands:", cluster.Commands(c, agent.RaftRecoverCommand(c)))
-	group("agent", "Node Commands:", agent.Commands(c))
+	group("agent", "Server Commands:", agent.Commands(c))
+	for _, nested := range []map[string][]*cobra.Command{data.Nested(c), access.Nested(c), agent.Nested(c)} {
+		for _, parent := range root.Commands() {
+			parent.AddCommand(nested[parent.Name()]...)
+		}
+	}
 	root.AddCommand(versionCommand(c))
+	root.Version = versionText(cli.BuildInfo(c))
+	root.Flags().Bool("version", false, "print the version")
+	root.SetVersionTemplate("{{.Version}}\n")
 	return root
 }

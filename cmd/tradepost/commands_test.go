@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// wants demands pieces of an output.
+// wantContains reports an error for each piece that out does not contain.
 func wants(t *testing.T, out string, pieces ...string) {
 	t.Helper()
 	for _, p := range pieces {
@@ -31,8 +31,8 @@ func TestRecordLife(t *testing.T) {
 	if w.Saved != "everywhere" || w.Outcome.Kind != "accepted" || w.Record.Text("tags") != "a;b" {
 		t.Errorf("%+v", w)
 	}
-	ok(t, d, "record", "update", "account", id, "billing_address.country=Norway", "tags=", "number_of_employees=7", "--seen", token)
-	if r := tradepost(t, d, "", "record", "update", "account", id, "tags=c", "--seen", "1204.0"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "is not a record token") {
+	ok(t, d, "record", "update", "account", id, "billing_address.country=Norway", "tags=", "number_of_employees=7", "--base-version", token)
+	if r := tradepost(t, d, "", "record", "update", "account", id, "tags=c", "--base-version", "1204.0"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "is not a record token") {
 		t.Errorf("a malformed token: exit %d\n%s", r.code, r.stderr)
 	}
 	out := ok(t, d, "record", "get", "account", id)
@@ -90,16 +90,16 @@ func TestConfirm(t *testing.T) {
 func TestConflicts(t *testing.T) {
 	d, account, conflict := newBusyDesk(t)
 	wants(t, ok(t, d, "record", "get", "account", account), "+351 21 222 2222", conflict)
-	wants(t, ok(t, d, "conflict", "show", conflict), "account Acme", "field    Phone (phone)", "stands   +351 21 222 2222, by bo, at node 9, 21 November 2026",
-		"lost     +351 21 111 1111, by ana, at ", "--take lost|kept|dismiss")
-	if r := tradepost(t, d, "", "conflict", "list", "--detailed-exitcode"); r.code != cli.ExitAttention || r.stderr != "" {
+	wants(t, ok(t, d, "review", "show", conflict), "account Acme", "field    Phone (phone)", "stands   +351 21 222 2222, by bo, at node 9, 21 November 2026",
+		"lost     +351 21 111 1111, by ana, at ", "--action lost|kept|dismiss")
+	if r := tradepost(t, d, "", "review", "list", "--detailed-exitcode"); r.code != cli.ExitAttention || r.stderr != "" {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
-	ok(t, d, "conflict", "resolve", conflict, "--take", "lost")
+	ok(t, d, "review", "resolve", conflict, "--action", "lost")
 	wants(t, ok(t, d, "record", "get", "account", account), "+351 21 111 1111")
-	ok(t, d, "conflict", "list", "--detailed-exitcode")
-	wants(t, ok(t, d, "conflict", "list", "--status", "all"), conflict, "resolved lost")
-	if r := tradepost(t, d, "", "conflict", "resolve", conflict, "--take", "lost"); r.code != cli.ExitFailed {
+	ok(t, d, "review", "list", "--detailed-exitcode")
+	wants(t, ok(t, d, "review", "list", "--status", "all"), conflict, "resolved lost")
+	if r := tradepost(t, d, "", "review", "resolve", conflict, "--action", "lost"); r.code != cli.ExitFailed {
 		t.Errorf("resolved twice: exit %d", r.code)
 	}
 }
@@ -111,7 +111,7 @@ func TestGrants(t *testing.T) {
 	wants(t, ok(t, d, "site", "list"), "iberia;nordic", "Lisbon")
 	ok(t, d, "territory", "revoke", "lisbon", "iberia", "--yes")
 	if out := ok(t, d, "site", "list"); strings.Contains(out, "iberia;") {
-		t.Errorf("revoked, and still there:\n%s", out)
+		t.Errorf("revoked territory is still listed:\n%s", out)
 	}
 	wants(t, ok(t, d, "territory", "list"), "Spain and Portugal")
 	if r := tradepost(t, d, "", "territory", "grant", "porto", "iberia"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "porto: no such site") {
@@ -122,15 +122,15 @@ func TestGrants(t *testing.T) {
 func TestOperatorCommands(t *testing.T) {
 	d := newDesk(t)
 	if out := ok(t, d, "token", "create", "--site", "lisbon"); out != "tpj1.secret\n" {
-		t.Errorf("not only the join string: %q", out)
+		t.Errorf("got %q, want only the join string", out)
 	}
 	wants(t, ok(t, d, "operator", "raft", "list-peers"), "10.0.0.1:7401", "voter")
 	ok(t, d, "operator", "raft", "remove-peer", "2", "--yes")
 	ok(t, d, "operator", "raft", "transfer-leader")
 	ok(t, d, "wan", "cut", "tokyo")
-	wants(t, ok(t, d, "wan", "show"), "255.5 ms", "cut")
+	wants(t, ok(t, d, "wan", "show"), "255.5 ms", "offline")
 	ok(t, d, "wan", "heal")
-	wants(t, ok(t, d, "wan", "show"), "up")
+	wants(t, ok(t, d, "wan", "show"), "online")
 	wants(t, ok(t, d, "status"), "ready", "yes", "replica 3 at lisbon", "80.0 ms")
 	d.mu.Lock()
 	d.unready = errors.New("no master was heard yet")
@@ -139,24 +139,25 @@ func TestOperatorCommands(t *testing.T) {
 	if r.code != cli.ExitAttention || !strings.Contains(r.stdout, "no: no master was heard yet") {
 		t.Errorf("exit %d\n%s", r.code, r.stdout)
 	}
-	wants(t, ok(t, d, "outbox", "list"), "account.patch", "1m0s")
-	wants(t, ok(t, d, "check"), "every invariant holds")
-	wants(t, ok(t, d, "node", "list"), "lisbon", "not from here")
+	wants(t, ok(t, d, "node", "outbox", "list"), "account.patch", "1m0s")
+	wants(t, ok(t, d, "node", "check"), "all consistency checks passed")
+	wants(t, ok(t, d, "node", "list"), "lisbon", "unknown")
 	ok(t, d, "node", "thaw", "1", "--yes")
-	if r := tradepost(t, d, "", "node", "thaw", "lisbon", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "number of a node") {
+	ok(t, d, "node", "thaw", "lisbon", "--yes")
+	if r := tradepost(t, d, "", "node", "thaw", "porto", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "no node has this number") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }
 
 func TestNodeRemove(t *testing.T) {
-	d := newDesk(t) // which has a replica, node 1
+	d := newDesk(t) // has one replica, node 1
 	d.mustCommit(crm.Request{Actor: "system", Intent: "node.create", Ops: []crm.Op{{
 		Kind: crm.OpCreate, Entity: crm.EntityNode, Record: crm.RecordID{8},
 		Cells: []crm.Input{{Field: crm.NodeSite, Value: crm.TextValue("hq")}, {Field: crm.NodeRole, Value: crm.ChoiceValue("master")}, {Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}},
 	}}})
 	ok(t, d, "node", "remove", "1", "--yes")
 	wants(t, ok(t, d, "node", "list"), "removed")
-	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "removed already") {
+	if r := tradepost(t, d, "", "node", "remove", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "already removed") {
 		t.Errorf("twice: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := tradepost(t, d, "", "node", "remove", "2", "--yes"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "remove-peer node-2") {
@@ -164,12 +165,11 @@ func TestNodeRemove(t *testing.T) {
 	}
 }
 
-// TestNextCommand: what was said of a node when it was made is said again when it
-// is run, as its directory does not keep it.
+// TestNextCommand checks that init repeats only the flags that the data directory does not remember.
 func TestNextCommand(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a node")
 	r := tradepost(t, nil, "", "init", "--site", "hq", "--dir", dir, "--sync", "hq1.example:7400", "--city", "São Paulo", "--open-metrics")
-	want := "Next: tradepost serve --dir '" + dir + "' --city 'São Paulo' --open-metrics --sync hq1.example:7400\n"
+	want := "Next: tradepost serve --dir '" + dir + "' --city 'São Paulo' --open-metrics\n"
 	if r.code != cli.ExitOK || !strings.HasSuffix(r.stderr, want) {
 		t.Errorf("exit %d\n%s, want\n%s", r.code, r.stderr, want)
 	}
@@ -183,18 +183,19 @@ func TestReportHasTotals(t *testing.T) {
 	wants(t, out, "2026-01", "12.50 EUR", "Acme", "total", "13.50 EUR")
 }
 
-// TestReportNamesLinks: people read titles, scripts get ids.
+// TestReportNamesLinks checks that a table shows the titles of linked records, and JSON shows their IDs.
 func TestReportNamesLinks(t *testing.T) {
 	d := newDesk(t)
 	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\n"))
 	counted(t, d, cli.ExitOK, "order", csvIn(t, "external_id,order_date,freight,account\n1,2026-01-05,10 EUR,A\n"))
 	wants(t, ok(t, d, "report", "order", "--group", "account"), "Acme")
 	if out := ok(t, d, "report", "order", "--group", "account", "-o", "json"); strings.Contains(out, "Acme") {
-		t.Errorf("a link that is no id:\n%s", out)
+		t.Errorf("JSON has a title instead of an ID:\n%s", out)
 	}
 }
 
-// TestReportOfSeveralCurrencies has no line of totals, as there is nothing to add up.
+// TestReportOfSeveralCurrencies checks that there is no totals row, because amounts in different
+// currencies cannot be added.
 func TestReportOfSeveralCurrencies(t *testing.T) {
 	d := newDesk(t)
 	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\n"))
@@ -202,7 +203,7 @@ func TestReportOfSeveralCurrencies(t *testing.T) {
 	out := ok(t, d, "report", "order", "--measure", "sum(freight) as freight")
 	wants(t, out, "10.00 EUR", "250 JPY")
 	if strings.Contains(out, "total") {
-		t.Errorf("a total of nothing:\n%s", out)
+		t.Errorf("unexpected totals row:\n%s", out)
 	}
 }
 
@@ -220,13 +221,13 @@ func TestEnvironment(t *testing.T) {
 		}
 	}
 	if r := runIn(t, d, with("TRADEPOST_OUTPUT", "json"), "", "version"); !strings.HasPrefix(r.stdout, "{") {
-		t.Errorf("the environment is not heard: %s", r.stdout)
+		t.Errorf("TRADEPOST_OUTPUT was ignored: %s", r.stdout)
 	}
 	if r := runIn(t, d, with("TRADEPOST_OUTPUT", "json"), "", "version", "-o", "table"); strings.HasPrefix(r.stdout, "{") {
-		t.Errorf("the environment beats the flag: %s", r.stdout)
+		t.Errorf("TRADEPOST_OUTPUT overrode the flag: %s", r.stdout)
 	}
 	if r := tradepost(t, d, "", "record", "reveal", "contact", "01890f3e-7c5a-7d2b-8e4f-0123456789ab", "national_id"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, `"reason"`) {
-		t.Errorf("without a flag that is needed: exit %d, %s", r.code, r.stderr)
+		t.Errorf("missing required flag: exit %d, %s", r.code, r.stderr)
 	}
 	if r := runIn(t, d, with("TRADEPOST_TIMEOUT", "soon"), "", "version"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "TRADEPOST_TIMEOUT") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)

@@ -15,7 +15,7 @@ func TestConfig_Origins(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
 	var shown cli.Listing[agent.SettingText]
-	must(t, json.Unmarshal([]byte(ok(t, nil, "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &shown))
+	must(t, json.Unmarshal([]byte(ok(t, nil, "node", "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &shown))
 	got := map[string]agent.SettingText{}
 	for _, x := range shown.Items {
 		got[x.Key] = x
@@ -25,15 +25,16 @@ func TestConfig_Origins(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got[want.Key], want)
 		}
 	}
-	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "no setting a", "[": "line 1"} {
+	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "unknown setting a", "[": "line 1"} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		if r := tradepost(t, nil, "", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {
+		if r := tradepost(t, nil, "", "node", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {
 			t.Errorf("%q: %+v", text, r)
 		}
 	}
 }
 
-// A file of all the defaults and choices that the schema names is valid, and the defaults change nothing.
+// Every default and enum value in the JSON Schema is valid, and a file that lists the defaults changes
+// nothing.
 func TestConfig_SchemaIsTrue(t *testing.T) {
 	type schema struct {
 		Default    any
@@ -41,7 +42,7 @@ func TestConfig_SchemaIsTrue(t *testing.T) {
 		Properties map[string]schema
 	}
 	var root schema
-	must(t, json.Unmarshal([]byte(ok(t, nil, "config", "schema")), &root))
+	must(t, json.Unmarshal([]byte(ok(t, nil, "node", "config", "schema")), &root))
 	var defaults func(schema) any
 	defaults = func(s schema) any {
 		if s.Properties == nil {
@@ -60,21 +61,22 @@ func TestConfig_SchemaIsTrue(t *testing.T) {
 		must(t, os.WriteFile(file, b, 0o600))
 	}
 	write(defaults(root))
-	if got, want := ok(t, nil, "config", "show", "--config", file), ok(t, nil, "config", "show"); got != want {
+	if got, want := ok(t, nil, "node", "config", "show", "--config", file), ok(t, nil, "node", "config", "show"); got != want {
 		t.Errorf("with the schema's defaults:\n%s\nwithout a file:\n%s", got, want)
 	}
-	if out := ok(t, nil, "config", "show", "--config", file, "--origin"); strings.Contains(out, " default") {
+	if out := ok(t, nil, "node", "config", "show", "--config", file, "--origin"); strings.Contains(out, " default") {
 		t.Errorf("the schema lacks a setting:\n%s", out)
 	}
 	for key, p := range root.Properties {
 		for _, choice := range p.Enum {
 			write(map[string]string{key: choice})
-			ok(t, nil, "config", "validate", file)
+			ok(t, nil, "node", "config", "validate", file)
 		}
 	}
 }
 
-// A node that runs goes on with the settings and files that it had, so only this keeps a restart from ending it.
+// A running node does not reload its configuration, so only the dry run prevents a restart with a broken
+// configuration.
 func TestServe_DryRunRefusesWhatWouldNotStart(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
@@ -86,7 +88,7 @@ func TestServe_DryRunRefusesWhatWouldNotStart(t *testing.T) {
 		"listen: {gossip: ':7402'}":                                          "advertise.gossip",
 		"listen: {gossip: ':7402'}\nadvertise: {gossip: 'hq.example:7402'}":  "advertise.gossip",
 		"raft_log: bbolt": "--raft-log wal",
-		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}": "no node lives here",
+		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}": "no node in this directory",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {

@@ -10,7 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// From an administrator who lets a program in to the day on which its token is stolen.
+// TestServiceAccountLifecycle creates, disables, enables, rotates and removes a service account.
 func TestConnectorLife(t *testing.T) {
 	d := newDesk(t)
 	for _, req := range catalog.Roles("system") {
@@ -32,27 +32,27 @@ func TestConnectorLife(t *testing.T) {
 			t.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
 		}
 	}
-	first := keep("connector", "add", "erp", "--role", "erp", "--from", "127.0.0.0/8,::1")
+	first := keep("user", "service-account", "add", "erp", "--role", "erp", "--from", "127.0.0.0/8,::1")
 	served(true, "Acme")
-	for _, words := range [][]string{{"connector", "list"}, {"connector", "show", "erp"}, {"connector", "show", "erp", "-o", "json"}} {
+	for _, words := range [][]string{{"user", "service-account", "list"}, {"user", "service-account", "show", "erp"}, {"user", "service-account", "show", "erp", "-o", "json"}} {
 		text := ok(t, d, words...)
 		wants(t, text, "erp", "127.0.0.0/8")
 		if strings.Contains(text, first) || strings.Contains(text, "hash") {
-			t.Errorf("%v tells of the token: %s", words, text)
+			t.Errorf("%v reveals the token: %s", words, text)
 		}
 	}
-	ok(t, d, "connector", "stop", "erp")
+	ok(t, d, "user", "service-account", "disable", "erp")
 	served(false, "was stopped")
-	ok(t, d, "connector", "start", "erp")
+	ok(t, d, "user", "service-account", "enable", "erp")
 	served(true, "Acme")
-	second := keep("connector", "rotate", "erp", "--grace", "0s")
+	second := keep("user", "service-account", "rotate", "erp", "--grace", "0s")
 	served(true, "Acme")
 	must(t, os.WriteFile(file, []byte(first), 0o600))
 	served(false, "does not know the bearer token")
 	must(t, os.WriteFile(file, []byte(second), 0o600))
-	ok(t, d, "connector", "remove", "erp", "--yes")
+	ok(t, d, "user", "service-account", "remove", "erp", "--yes")
 	served(false, "does not know the bearer token")
-	if r := tradepost(t, d, "", "connector", "add", "erp", "--role", "erp", "--days", "9999"); r.code == cli.ExitOK || r.stdout != "" {
-		t.Errorf("a connector without an end: exit %d, %s", r.code, r.stdout)
+	if r := tradepost(t, d, "", "user", "service-account", "add", "erp", "--role", "erp", "--days", "9999"); r.code == cli.ExitOK || r.stdout != "" {
+		t.Errorf("service account with an excessive lifetime: exit %d, %s", r.code, r.stdout)
 	}
 }

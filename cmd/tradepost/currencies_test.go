@@ -27,18 +27,18 @@ func TestCurrenciesPage(t *testing.T) {
 		}
 		out = append(out, r.stdout+r.stderr)
 	}
-	wants(t, out[2], "      1        1          0       0        0")                                                                                          // that of 2 January was there
+	wants(t, out[2], "      1        1          0       0        0")                                                                                          // the rate for January 2 already existed
 	wants(t, out[3], "Acme", "162.50 EUR", "1 records were left out: there is no exchange rate of AUD for their invoice_date, from 2026-01-04 to 2026-01-04") // 100 + 100 ÷ 1.6
 	wants(t, out[4], "150.00 EUR")                                                                                                                            // 100 + 100 ÷ 2
 	wants(t, out[5], "2026-01-01", "250.00 EUR")                                                                                                              // 1000 × 0.5 ÷ 2
 
 	again := counted(t, d, cli.ExitOK, "exchange_rate", rates)
 	if again.Unchanged != 2 {
-		t.Errorf("the second time %+v", again.Counts)
+		t.Errorf("second import: %+v", again.Counts)
 	}
 	koruna := counted(t, d, cli.ExitOK, "exchange_rate", csvIn(t, "date,currency,rate\n2026-01-02,AUD,14.5\n2026-01-02,EUR,25\n"), "--map", "currency=base", "--set", "currency=CZK")
 	if koruna.Created != 2 {
-		t.Errorf("the price of foreign money: %+v", koruna.Counts)
+		t.Errorf("rates with a mapped base currency: %+v", koruna.Counts)
 	}
-	wants(t, ok(t, d, "report", "invoice", "--measure", "sum(total)", "--currency", "EUR"), "166.56 EUR") // and 7 × 14.5 ÷ 25
+	wants(t, ok(t, d, "report", "invoice", "--measure", "sum(total)", "--currency", "EUR"), "166.56 EUR") // plus 7 × 14.5 ÷ 25
 }

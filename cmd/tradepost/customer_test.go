@@ -13,7 +13,8 @@ import (
 
 var anyID = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
-// What a clerk on the phone reads. It is 2026-11-21.
+// TestCustomerShow checks the customer overview that a support agent reads during a call. The date is
+// 2026-11-21.
 func TestCustomerShow(t *testing.T) {
 	d := newDesk(t)
 	d.mustCommit(catalog.Records("system"))
@@ -36,7 +37,7 @@ func TestCustomerShow(t *testing.T) {
 		created(t, d, "activity", "contact="+ana, "kind=call", "subject=Asked for nets", "at=2026-10-"+day+"T10:00:00Z")
 	}
 
-	got := anyID.ReplaceAllString(ok(t, d, "customer", "show", "acme", "--limit", "2"), "<id>")
+	got := anyID.ReplaceAllString(ok(t, d, "record", "customer", "show", "acme", "--limit", "2"), "<id>")
 	const golden = "testdata/customer-show.txt"
 	if *update {
 		must(t, os.WriteFile(golden, []byte(got), 0o644))
@@ -46,12 +47,12 @@ func TestCustomerShow(t *testing.T) {
 	if diff := cmp.Diff(string(want), got); diff != "" {
 		t.Errorf("-want +got; go test -run TestCustomerShow -update rewrites it:\n%s", diff)
 	}
-	wants(t, ok(t, d, "customer", "show", ana), "Ana Silva (contact", "works at    Acme", "Asked for nets")
-	wants(t, ok(t, d, "customer", "show", acme, "-o", "json"), `"days_late": 11`)
-	if r := tradepost(t, d, "", "customer", "show", "acm"); r.code != cli.ExitUsage {
-		t.Errorf("two customers: exit %d\n%s", r.code, r.stderr)
+	wants(t, ok(t, d, "record", "customer", "show", ana), "Ana Silva (contact", "works at    Acme", "Asked for nets")
+	wants(t, ok(t, d, "record", "customer", "show", acme, "-o", "json"), `"days_late": 11`)
+	if r := tradepost(t, d, "", "record", "customer", "show", "acm"); r.code != cli.ExitUsage {
+		t.Errorf("ambiguous name: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "customer", "show", "nobody"); r.code != cli.ExitFailed {
-		t.Errorf("no customer: exit %d\n%s", r.code, r.stderr)
+	if r := tradepost(t, d, "", "record", "customer", "show", "nobody"); r.code != cli.ExitFailed {
+		t.Errorf("unknown customer: exit %d\n%s", r.code, r.stderr)
 	}
 }

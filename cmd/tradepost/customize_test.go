@@ -45,57 +45,57 @@ func TestCustomizePage(t *testing.T) {
 	says("parent: account", "running | stopped | scrapped", "19", "label: Site visit", "retire  machine  hours", "name: badge")
 	wants(t, ok(t, d, "record", "list", "machine", "--sort", "serial"), "M-2", "scrapped")
 	if s := strings.TrimSpace(out[slices.IndexFunc(out, func(s string) bool { return strings.Contains(s, "label: Site visit") })+2]); strings.Contains(s, "\n") {
-		t.Errorf("the second time the file changes\n%s", s)
+		t.Errorf("applying the file again made changes:\n%s", s)
 	}
 
 	var ours schemadiff.Design
 	var tree any
-	exported := ok(t, d, "entity", "export")
+	exported := ok(t, d, "schema", "entity", "export")
 	must(t, yaml.Unmarshal([]byte(exported), &tree))
 	text, err := json.Marshal(tree)
 	must(t, err)
 	must(t, json.Unmarshal(text, &ours))
 	if len(ours.Entities) != 3 {
-		t.Errorf("exported\n%s", exported)
+		t.Errorf("want 3 exported entities, got\n%s", exported)
 	}
 	other := newDesk(t)
-	if r := tradepost(t, other, exported, "entity", "apply", "-"); r.code != cli.ExitOK {
+	if r := tradepost(t, other, exported, "schema", "entity", "apply", "-"); r.code != cli.ExitOK {
 		t.Fatalf("another cluster: %s", r.stderr)
 	}
-	if again := ok(t, other, "entity", "export"); again != exported {
-		t.Errorf("exported from there\n%s\nwant\n%s", again, exported)
+	if again := ok(t, other, "schema", "entity", "export"); again != exported {
+		t.Errorf("export from the other cluster:\n%s\nwant\n%s", again, exported)
 	}
 }
 
 func TestCustomizeRefusals(t *testing.T) {
 	d := newDesk(t)
-	ok(t, d, "entity", "add", "machine", "serial")
+	ok(t, d, "schema", "entity", "add", "machine", "serial")
 	for line, want := range map[string]string{
-		"entity add machine":                               "machine: it is there already",
-		"entity add lead":                                  "lead: it is there already",
-		"entity add site":                                  "site: it is there already",
-		"entity add Machine":                               "small letters",
-		"entity edit machien --label X":                    `did you mean "machine"?`,
-		"field add machien x":                              `did you mean "machine"?`,
-		"field add machine serial":                         "machine.serial: it is there already",
-		"field edit machine seriel --search":               `did you mean "serial"?`,
-		"field retire machine serial":                      "in the title",
-		"field add machine x --kind number":                "there is no kind",
-		"field add machine x --option a --move a:b":        `"b" is no option`,
-		"field add machine x --option a --move a":          "want two options",
-		"field edit machine serial --remove-option x":      `no option "x"`,
-		"field edit machine serial --option a --search":    "a field of kind text cannot have it",
-		"entity apply nowhere.yaml":                        "nowhere.yaml",
-		"entity export nothing":                            "no such entity",
-		"field add machine x --kind link":                  "needs a target",
-		"field add machine serial_2 --series MAC --max -1": "max",
+		"schema entity add machine":                               "machine: it is there already",
+		"schema entity add lead":                                  "lead: it is there already",
+		"schema entity add site":                                  "site: it is there already",
+		"schema entity add Machine":                               "small letters",
+		"schema entity edit machien --label X":                    `did you mean "machine"?`,
+		"schema field add machien x":                              `did you mean "machine"?`,
+		"schema field add machine serial":                         "machine.serial: it is there already",
+		"schema field edit machine seriel --search":               `did you mean "serial"?`,
+		"schema field retire machine serial":                      "in the title",
+		"schema field add machine x --kind number":                "there is no kind",
+		"schema field add machine x --option a --move a:b":        `"b" is no option`,
+		"schema field add machine x --option a --move a":          "want two options",
+		"schema field edit machine serial --remove-option x":      `no option "x"`,
+		"schema field edit machine serial --option a --search":    "a field of kind text cannot have it",
+		"schema entity apply nowhere.yaml":                        "nowhere.yaml",
+		"schema entity export nothing":                            "no such entity",
+		"schema field add machine x --kind link":                  "needs a target",
+		"schema field add machine serial_2 --series MAC --max -1": "max",
 	} {
 		if r := tradepost(t, d, "", strings.Fields(line)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %s", line, r.code, r.stderr, want)
 		}
 	}
 	for file, want := range map[string]string{
-		"entities: 7": "want a list",
+		"entities: 7": "must be a list",
 		"entitys: []": "want entities:",
 		"entities: [{name: x, fields: [{nam: y}]}]":            "a field needs a name",
 		"entities: [{name: x, fields: [{name: y, knd: z}]}]":   `x.y: nothing called "knd"`,
@@ -104,29 +104,29 @@ func TestCustomizeRefusals(t *testing.T) {
 		"entities: [{name: x}, {name: x}]":                     "names it twice",
 		"entities: [{name: x, fields: [{name: y, max: big}]}]": "want a number of bytes",
 	} {
-		if r := tradepost(t, d, file, "entity", "apply", "-"); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
+		if r := tradepost(t, d, file, "schema", "entity", "apply", "-"); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %s", file, r.code, r.stderr, want)
 		}
 	}
-	ok(t, d, "field", "add", "machine", "old")
-	ok(t, d, "field", "retire", "machine", "old")
-	if r := tradepost(t, d, "", "field", "add", "machine", "old"); !strings.Contains(r.stderr, "retire --undo") {
+	ok(t, d, "schema", "field", "add", "machine", "old")
+	ok(t, d, "schema", "field", "retire", "machine", "old")
+	if r := tradepost(t, d, "", "schema", "field", "add", "machine", "old"); !strings.Contains(r.stderr, "retire --undo") {
 		t.Errorf("the name of a retired field: %s", r.stderr)
 	}
 }
 
-// TestEntityForms has the commands that read print for programs too.
+// TestEntityJSONOutput checks the JSON output of the schema commands.
 func TestEntityForms(t *testing.T) {
 	d := newDesk(t)
-	ok(t, d, "entity", "add", "machine", "serial")
+	ok(t, d, "schema", "entity", "add", "machine", "serial")
 	var all cli.Listing[data.EntityText]
-	must(t, json.Unmarshal([]byte(ok(t, d, "entity", "list", "-o", "json")), &all))
+	must(t, json.Unmarshal([]byte(ok(t, d, "schema", "entity", "list", "-o", "json")), &all))
 	i := slices.IndexFunc(all.Items, func(e data.EntityText) bool { return e.Name == "machine" })
 	if i < 0 || !all.Items[i].Own || all.Items[i].Fields != 1 {
 		t.Errorf("%+v", all.Items)
 	}
 	var made cli.Detail[api.Designed]
-	must(t, json.Unmarshal([]byte(ok(t, d, "field", "add", "machine", "hours", "--kind", "integer", "-o", "json")), &made))
+	must(t, json.Unmarshal([]byte(ok(t, d, "schema", "field", "add", "machine", "hours", "--kind", "integer", "-o", "json")), &made))
 	if c := made.Item.Changes; len(c) != 1 || c[0].Field != "hours" || made.Item.Version == 0 {
 		t.Errorf("%+v", made)
 	}

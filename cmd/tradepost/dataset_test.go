@@ -19,10 +19,10 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 )
 
-// shared is where the public data sets lie that are no part of the repository.
+// sharedDataDir contains the public data sets, which are not part of the repository.
 const shared = "../../../shared/data"
 
-// dataset copies a data set to a place where an import may leave its files.
+// dataset copies a data set to a temporary directory, where an import can write its own files.
 func dataset(t *testing.T, name string) string {
 	t.Helper()
 	if testing.Short() {
@@ -30,14 +30,14 @@ func dataset(t *testing.T, name string) string {
 	}
 	from, to := filepath.Join(shared, name), t.TempDir()
 	if _, err := os.Stat(from); err != nil {
-		t.Skipf("the data set %s is not beside the repository", name)
+		t.Skipf("data set %s is not available", name)
 	}
 	must(t, os.CopyFS(to, os.DirFS(from)))
 	return to
 }
 
-// commands returns the tradepost commands of a marked block of docs/import.md,
-// so that what is documented is what is tested.
+// importDocCommands returns the tradepost commands in the first shell block under a heading of
+// docs/import.md, so that tests run exactly what is documented.
 func commands(t *testing.T, heading string) [][]string {
 	t.Helper()
 	b, err := os.ReadFile("../../docs/import.md")
@@ -58,7 +58,7 @@ func commands(t *testing.T, heading string) [][]string {
 	return out
 }
 
-// shellWords cuts a line as a shell does that knows blanks and quotes only.
+// shellWords splits a line into words like a shell that supports only spaces and quotes.
 func shellWords(line string) []string {
 	var words []string
 	var word strings.Builder
@@ -112,7 +112,7 @@ func TestNorthwind(t *testing.T) {
 		t.Errorf("revenue: %s", got)
 	}
 	wants(t, ok(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue", "-o", "json"), `"1265793.0395"`)
-	for _, args := range list { // and again: nothing is made twice
+	for _, args := range list { // a second import must not create duplicates
 		var again data.ImportText
 		must(t, json.Unmarshal([]byte(ok(t, d, append(args, "-o", "json")...)), &again))
 		if again.Created+again.Updated+again.Failed > 0 {
@@ -121,12 +121,12 @@ func TestNorthwind(t *testing.T) {
 	}
 }
 
-// figures returns the cells of a report of one row.
+// reportRow runs a report that has one row and returns its cells.
 func figures(t *testing.T, d *desk, args ...string) string {
 	t.Helper()
 	lines := strings.Split(strings.TrimSpace(ok(t, d, args...)), "\n")
 	if len(lines) != 2 {
-		t.Fatalf("not one row:\n%s", strings.Join(lines, "\n"))
+		t.Fatalf("want one row, got\n%s", strings.Join(lines, "\n"))
 	}
 	return strings.Join(strings.Fields(lines[1]), " ")
 }
@@ -149,13 +149,13 @@ func TestMaven(t *testing.T) {
 // retailRow is a line of online_retail.csv.
 type retailRow struct{ invoice, price, quantity, country string }
 
-// onlineRetail writes every 50th invoice of the data set, and all that begin with A, into
-// a file of the same name, and returns what is in it.
+// onlineRetail writes a sample of the data set to a temporary online_retail.csv and returns its rows. The
+// sample has every 50th invoice and all invoices whose number starts with A.
 func onlineRetail(t *testing.T) (dir string, rows []retailRow) {
 	t.Helper()
 	from, err := os.Open(filepath.Join(shared, "online-retail", "online_retail.csv.zst"))
 	if err != nil {
-		t.Skip("the data set online-retail is not beside the repository")
+		t.Skip("data set online-retail is not available")
 	}
 	defer from.Close()
 	plain, err := zstd.NewReader(from)
@@ -187,7 +187,7 @@ func onlineRetail(t *testing.T) (dir string, rows []retailRow) {
 	return dir, rows[1:]
 }
 
-// One command makes accounts, products, orders and lines of a flat file.
+// One command creates accounts, products, orders and order lines from a flat file.
 func TestOnlineRetail(t *testing.T) {
 	dir, rows := onlineRetail(t)
 	d := newDesk(t)
@@ -219,7 +219,7 @@ func TestOnlineRetail(t *testing.T) {
 			t.Errorf("%s: no revenue of %s in\n%s", country, amount, out)
 		}
 	}
-	if got := counted(t, d, cli.ExitOK, append(list[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // again: nothing is made twice
+	if got := counted(t, d, cli.ExitOK, append(list[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // a second import must not create duplicates
 		t.Errorf("imported again: %+v", got)
 	}
 }

@@ -33,16 +33,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// deskLineage is that of a cluster whose masters were never restored.
+// testLineage is the lineage of a cluster that was never restored.
 var deskLineage = crm.Lineage{Timeline: 1}
 
-// deskNode is the node that a desk is.
+// testNodeID is the ID of a testNode.
 const deskNode = crm.NodeID(3)
 
-// farNode takes the edits that a desk did not see.
+// remoteNodeID is the author of edits that are concurrent with those of a testNode.
 const farNode = crm.NodeID(9)
 
-// noon is the start of a desk's clock.
+// noon is the initial time of a testNode's clock.
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
 func must(tb testing.TB, err error) {
@@ -52,25 +52,24 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-// A desk is the smallest whole node: the real store, the real decision and the
-// real API, with no other node about.
+// A testNode is a minimal standalone node with the real store, decision logic and HTTP API.
 type desk struct {
 	tb     testing.TB
 	base   *store.DB
 	url    string
-	token  string // file
+	token  string // path of the token file
 	site   string
-	audit  *audit.Log // nil: there is none
+	audit  *audit.Log // nil disables the audit log
 	watch  *anomaly.Watch
-	signer *auth.Node // of what the node tells; nil: nobody asks for that
+	signer *auth.Node // signs the node's statements; nil if the test needs no signatures
 
-	mu      sync.Mutex // protects what follows
+	mu      sync.Mutex // protects the fields below
 	now     time.Time
 	seq     crm.Seq
 	commits int
-	failAt  int // the commit, counted from 1, that is refused as by a node that went away; 0: none
+	failAt  int // 1-based number of the commit that fails as unavailable; 0 for none
 	unready error
-	offline bool // outcomes are not known; set before any command runs
+	offline bool // commits return no outcome; set before any command runs
 	links   []api.SimulatedLink
 }
 
@@ -163,7 +162,7 @@ func (d *desk) serve() {
 	d.links = []api.SimulatedLink{{A: "lisbon", B: "tokyo", RTTMillis: 255.5, Bytes: 1024}}
 }
 
-// sign signs what the node tells, as a member that signer names.
+// sign signs a statement with d.signer.
 func (d *desk) sign(text string) ([]byte, error) { return d.signer.State(text) }
 
 func (d *desk) wan(context.Context) ([]api.SimulatedLink, error) {
@@ -203,7 +202,7 @@ func (d *desk) mustCommit(req crm.Request) {
 	must(d.tb, err)
 }
 
-// Commit takes an edit as a node does: what breaks a rule is refused at once.
+// Commit commits an edit like a real node: an edit that violates a rule is rejected immediately.
 func (d *desk) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -235,7 +234,7 @@ func (d *desk) env(rev crm.Rev, at crm.HLC) decide.Env {
 	return decide.Env{Rev: rev, HLC: at, Site: d.site, Home: crm.FirstTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
 }
 
-// far takes an edit whose author had not seen what this desk shows.
+// commitRemote commits an edit from another node, whose author has not seen this node's edits.
 func (d *desk) far(req crm.Request) crm.Outcome {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -278,7 +277,7 @@ func (d *desk) decide(node crm.NodeID, req crm.Request) (crm.Outcome, error) {
 
 func (d *desk) Await(ctx context.Context, _ crm.Seq) (crm.Outcome, error) {
 	if !d.offline {
-		panic("a desk decides before Commit returns")
+		panic("unexpected Await: an online testNode returns the outcome from Commit")
 	}
 	<-ctx.Done()
 	return crm.Outcome{}, &crm.Error{Code: crm.CodeTimeout, Err: ctx.Err()}
@@ -308,7 +307,7 @@ func (d *desk) Ready() error {
 	return d.unready
 }
 
-// A result is what a command did.
+// A result is the exit code and output of a command.
 type result struct {
 	code           int
 	stdout, stderr string

@@ -14,11 +14,11 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// pages are those whose blocks of commands people copy.
+// pages are the docs with command blocks that users copy.
 var pages = []string{"../../README.md", "../../docs/operator.md", "../../docs/customize.md", "../../docs/discovery.md", "../../docs/observe.md", "../../docs/import.md", "../../docs/restore.md", "../../docs/backup.md", "../../docs/operate.md", "../../docs/cells.md", "../../docs/relays.md", "../../docs/service.md", "../../docs/rules.md", "../../docs/stock.md", "../../docs/desk.md", "../../docs/currencies.md", "../../docs/sales.md", "../../docs/audit.md", "../../docs/rights.md", "../../docs/insider.md", "../../docs/sign-in.md", "../../docs/security.md", "../../docs/vault.md", "../../docs/apply.md", "../../docs/placement.md", "../../docs/wan.md", "../../docs/top.md"}
 
-// TestDocumentedCommands: every line of the pages that runs tradepost, and every
-// example of the help, names a command, flags and arguments that exist.
+// TestDocumentedCommands checks that every command line in the docs and in help examples uses existing
+// commands, flags and arguments.
 func TestDocumentedCommands(t *testing.T) {
 	count := 0
 	for _, page := range pages {
@@ -75,7 +75,7 @@ func commandLines(block string) [][]string {
 	return out
 }
 
-// accepts demands that the command tree takes a command line.
+// checkCommandLine reports an error unless the command tree accepts the command line.
 func accepts(t *testing.T, where string, words []string) {
 	t.Helper()
 	line := "tradepost " + strings.Join(words, " ")
@@ -88,13 +88,13 @@ func accepts(t *testing.T, where string, words []string) {
 		t.Errorf("%s: %s: no such command, %v", where, line, err)
 		return
 	}
-	must(t, cmd.ParseFlags(rest)) // as --help did
+	must(t, cmd.ParseFlags(rest)) // cannot fail, because the --help run parsed the same flags
 	if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
 		t.Errorf("%s: %s: %v", where, line, err)
 	}
 }
 
-// hasAnnotation reports whether the command runs though it has others below.
+// runsAlone reports whether a command is runnable even though it has subcommands.
 func hasAnnotation(cmd *cobra.Command) bool {
 	_, ok := cmd.Annotations[cli.RunsAlone]
 	return ok
@@ -103,8 +103,8 @@ func hasAnnotation(cmd *cobra.Command) bool {
 // mention matches a command in a sentence.
 var mention = regexp.MustCompile("`tradepost ([a-z][^`]*)`")
 
-// TestMentionedCommands: what a message, a comment or a page tells people to run
-// exists, arguments or none.
+// TestMentionedCommands checks that every command mentioned in a message, comment or doc exists. It does
+// not validate arguments.
 func TestMentionedCommands(t *testing.T) {
 	count := 0
 	must(t, filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
@@ -23,25 +24,27 @@ func gradeOf(found []preflight.Finding, check string) preflight.Grade {
 	return ""
 }
 
-// examined runs preflight or doctor with the settings, whatever they think of this machine.
+// runChecks runs preflight or doctor with the given config and returns the findings. It ignores the exit
+// code, which depends on the machine.
 func examined(t *testing.T, command, settings string) []preflight.Finding {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte(settings), 0o600))
 	var found cli.Listing[preflight.Finding]
-	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", command, "--config", file, "--dir", dir, "-o", "json").stdout), &found))
+	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", append(strings.Fields(command), "--config", file, "--dir", dir, "-o", "json")...).stdout), &found))
 	return found.Items
 }
 
 func TestPreflight_AKeyThatCannotBeRead(t *testing.T) {
-	found := examined(t, "preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
+	found := examined(t, "node preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
 	if gradeOf(found, "settings") != preflight.Failure {
 		t.Errorf("%+v", found)
 	}
 }
 
-// The settings of the packages suggest this: a port on all addresses, and a certificate for a name.
+// The packaged config suggests this setup: listening on all interfaces, with a certificate for a host
+// name.
 func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"ready": true}`) }))
 	defer server.Close()

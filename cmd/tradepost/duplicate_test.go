@@ -20,11 +20,11 @@ func TestDuplicate(t *testing.T) {
 	}
 	old, told := create("name=Acme Lda", "phone=+351 21 000 0100", "territory=iberia")
 	if told != "" {
-		t.Errorf("the first one: %s", told)
+		t.Errorf("first record: unexpected warning: %s", told)
 	}
 	double, told := create("name=ACME", "phone=+351210000100", "email=a@acme.example", "territory=iberia")
 	if !strings.Contains(told, "tradepost duplicate merge account "+double+" "+old) {
-		t.Errorf("the second one: %s", told)
+		t.Errorf("duplicate record: want a merge hint, got %s", told)
 	}
 	if got := ok(t, d, "duplicate", "list", "account"); !strings.Contains(got, "same phone, same name") {
 		t.Errorf("duplicate list:\n%s", got)
@@ -34,20 +34,20 @@ func TestDuplicate(t *testing.T) {
 	}
 	ok(t, d, "duplicate", "merge", "account", double, old, "--take", "name")
 	if got := ok(t, d, "record", "get", "account", double); !strings.Contains(got, old) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
-		t.Errorf("under the old id:\n%s", got)
+		t.Errorf("lookup by the merged ID:\n%s", got)
 	}
 	ok(t, d, "duplicate", "undo", "account", double)
 	if got := ok(t, d, "record", "get", "account", old); !strings.Contains(got, "Acme Lda") || strings.Contains(got, "a@acme.example") {
-		t.Errorf("parted:\n%s", got)
+		t.Errorf("after unmerge:\n%s", got)
 	}
 	create("name=Harbour Hotel")
 	twin, _ := create("name=Harbour Hotel")
 	if got := ok(t, d, "duplicate", "list", "account"); !strings.Contains(got, twin) {
-		t.Errorf("two of one name:\n%s", got)
+		t.Errorf("records with the same name are not listed:\n%s", got)
 	}
 	pair := strings.Fields(strings.Split(ok(t, d, "duplicate", "list", "account", "--limit", "1"), "\n")[1])
 	ok(t, d, "duplicate", "dismiss", "account", pair[3], pair[6])
 	if got := ok(t, d, "duplicate", "list", "account"); strings.Contains(got, twin) {
-		t.Errorf("two that are not the same:\n%s", got)
+		t.Errorf("dismissed pair is still listed:\n%s", got)
 	}
 }

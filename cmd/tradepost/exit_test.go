@@ -27,7 +27,7 @@ func TestOnlyMainTouchesTheProcess(t *testing.T) {
 		must(t, err)
 		for _, imp := range f.Imports {
 			if imp.Path.Value == `"os"` || imp.Path.Value == `"os/signal"` {
-				t.Errorf("%s imports %s: reach the process through the world", name, imp.Path.Value)
+				t.Errorf("%s imports %s; use cli.World instead", name, imp.Path.Value)
 			}
 		}
 	}
@@ -62,7 +62,7 @@ func TestUsageErrors(t *testing.T) {
 		{"report order --limit -1", "--limit"},
 		{"search acme --limit 0", "--limit"},
 		{"search acme --limit 101", "--limit"},
-		{"node remove seven", "number of a node"},
+		{"node remove seven", "no node has this number"},
 		{"node remove 7", "--yes"},
 		{"node remove 7 --yes", "no such node"},
 		{"record create account created_at=2026-01-01", "set by the system"},
@@ -73,7 +73,7 @@ func TestUsageErrors(t *testing.T) {
 		{"record delete account 01890f3e-7c5a-7d2b-8e4f-0123456789ab", "--yes"},
 		{"territory revoke lisbon iberia", "--yes"},
 		{"territory grant nowhere iberia", "iberia: no such territory"},
-		{"conflict resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --take losst", "did you mean \"lost\"?"},
+		{"review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action losst", "did you mean \"lost\"?"},
 		{"import account " + file, `--map "nonsense=field"`},
 		{"import account " + file + " --map nonsens=name", "did you mean \"nonsense\"?"},
 		{"import account " + file + " --map nonsense=naem", "did you mean \"name\"?"},
@@ -106,8 +106,8 @@ func TestUsageErrors(t *testing.T) {
 		{"join tpj1.nonsense", "join"},
 		{"join x --file y", "twice"},
 		{"join x --role clerk", "--role"},
-		{"serve --dir /does/not/exist", "no node lives here"},
-		{"check --dir /does/not/exist", "no node lives here"},
+		{"serve --dir /does/not/exist", "no node in this directory"},
+		{"node check --dir /does/not/exist", "no node in this directory"},
 		{"wan cut", "SITE: this argument is missing"},
 	} {
 		r := tradepost(t, d, "", strings.Fields(c.args)...)
@@ -119,7 +119,7 @@ func TestUsageErrors(t *testing.T) {
 			t.Errorf("tradepost %s: want %q in one line, got\n%s", c.args, c.want, r.stderr)
 		}
 		if r.stdout != "" {
-			t.Errorf("tradepost %s: data beside an error:\n%s", c.args, r.stdout)
+			t.Errorf("tradepost %s: unexpected stdout with an error:\n%s", c.args, r.stdout)
 		}
 	}
 }
@@ -130,21 +130,21 @@ func TestUnreachable(t *testing.T) {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 	if strings.Count(r.stderr, "is it running") != 1 {
-		t.Errorf("told twice:\n%s", r.stderr)
+		t.Errorf("want the hint exactly once:\n%s", r.stderr)
 	}
 	d := newDesk(t)
 	d.failAt = d.commits + 1
 	if r := tradepost(t, d, "", "record", "create", "account", "name=Acme"); r.code != cli.ExitUnavailable || strings.Contains(r.stderr, "TRADEPOST_ADDR") {
-		t.Errorf("a node that answers is told from one that does not: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("an error from a reachable node must not include the address hint: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := tradepost(t, d, "", "record", "list", "account", "--filter", strings.Repeat("true || ", 20_000)+"true"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[too_large]") {
-		t.Errorf("a filter that no request carries: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("oversized filter: exit %d\n%s", r.code, r.stderr)
 	}
 	r = runIn(t, nil, nil, "", "status", "--addr", d.url)
 	if r.code != cli.ExitDenied || !strings.Contains(r.stderr, "--token-file") {
 		t.Errorf("without a token: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := tradepost(t, d, "", "status", "--timeout", "1ns"); r.code != cli.ExitDeadline {
-		t.Errorf("a passed deadline: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("expired deadline: exit %d\n%s", r.code, r.stderr)
 	}
 }

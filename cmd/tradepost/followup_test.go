@@ -20,28 +20,28 @@ func TestFollowUp(t *testing.T) {
 		must(t, json.Unmarshal([]byte(ok(t, d, append(args, "-o", "json")...)), &w))
 		return w.Record.ID
 	}
-	order := made("quote", "order", "Q-1", "number=O-1", "required_date=2026-12-01")
+	order := made("sales", "quote", "order", "Q-1", "number=O-1", "required_date=2026-12-01")
 	wants(t, ok(t, d, "record", "get", "order", order), "confirmed", "47.00 EUR", "2026-12-01")
-	wants(t, ok(t, d, "order", "ship", "O-1", "--line", "1=3", "carrier=CTT"), "saved everywhere")
-	wants(t, ok(t, d, "customer", "show", acme), "4 × Net (3 shipped), 1 × Case")
-	invoice := made("order", "invoice", "O-1", "--shipped", "number=I-1")
+	wants(t, ok(t, d, "sales", "order", "ship", "O-1", "--line", "1=3", "carrier=CTT"), "saved everywhere")
+	wants(t, ok(t, d, "record", "customer", "show", acme), "4 × Net (3 shipped), 1 × Case")
+	invoice := made("sales", "order", "invoice", "O-1", "--shipped", "number=I-1")
 	wants(t, ok(t, d, "record", "get", "invoice", invoice), "30.00 EUR", "issued")
-	wants(t, ok(t, d, "order", "invoice", "O-1", "number=I-2"), " I-2 17.00 EUR")
-	ok(t, d, "order", "ship", "O-1")
+	wants(t, ok(t, d, "sales", "order", "invoice", "O-1", "number=I-2"), " I-2 17.00 EUR")
+	ok(t, d, "sales", "order", "ship", "O-1")
 	wants(t, ok(t, d, "record", "get", "order", order), "shipped", "all")
-	wants(t, ok(t, d, "record", "get", "credit_note", made("invoice", "credit", "I-1", "--line", "1=1")), "10.00 EUR")
+	wants(t, ok(t, d, "record", "get", "credit_note", made("sales", "invoice", "credit", "I-1", "--line", "1=1")), "10.00 EUR")
 
-	r := tradepost(t, d, "", "order", "ship", "O-1")
+	r := tradepost(t, d, "", "sales", "order", "ship", "O-1")
 	wants(t, r.stderr, "nothing of it can be shipped any more")
 	if r.code != cli.ExitFailed {
-		t.Errorf("an order that is shipped: exit %d", r.code)
+		t.Errorf("ship an already shipped order: exit %d", r.code)
 	}
-	if r := tradepost(t, d, "", "invoice", "credit", "I-1", "--line", "1", "--line", "1=2"); r.code != cli.ExitUsage {
+	if r := tradepost(t, d, "", "sales", "invoice", "credit", "I-1", "--line", "1", "--line", "1=2"); r.code != cli.ExitUsage {
 		t.Errorf("a line named twice: exit %d", r.code)
 	}
-	ok(t, d, "invoice", "credit", "I-2", "--line", "1-2")
+	ok(t, d, "sales", "invoice", "credit", "I-2", "--line", "1-2")
 	for _, line := range []string{"", "2-1", "1-5000"} {
-		if r := tradepost(t, d, "", "invoice", "credit", "I-1", "--line", line); r.code != cli.ExitUsage {
+		if r := tradepost(t, d, "", "sales", "invoice", "credit", "I-1", "--line", line); r.code != cli.ExitUsage {
 			t.Errorf("--line %q: exit %d", line, r.code)
 		}
 	}

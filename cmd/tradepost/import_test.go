@@ -16,7 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/data"
 )
 
-// csvIn writes a file into a directory of its own.
+// tempCSV writes a CSV file to a new temporary directory.
 func csvIn(t *testing.T, content string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file.csv")
@@ -34,11 +34,11 @@ func read(t *testing.T, name string) string {
 func absent(t *testing.T, name string) {
 	t.Helper()
 	if _, err := os.Stat(name); err == nil {
-		t.Errorf("%s is there", name)
+		t.Errorf("%s exists, want it absent", name)
 	}
 }
 
-// counted imports and returns what became of the rows.
+// runImport runs an import, checks its exit code and returns its result.
 func counted(t *testing.T, d *desk, code int, args ...string) data.ImportText {
 	t.Helper()
 	r := tradepost(t, d, "", append([]string{"import", "-o", "json"}, args...)...)
@@ -87,13 +87,13 @@ func TestImportOnlyWrongRowsFail(t *testing.T) {
 		}
 	}
 	absent(t, name+".import-state")
-	again := counted(t, d, cli.ExitFailed, "account", name+".failed.csv") // the short row is whole there, and the reasons are no columns
+	again := counted(t, d, cli.ExitFailed, "account", name+".failed.csv") // the short row was padded there, and the error columns are ignored
 	if again.Failed != 6 || again.Created != 1 || strings.Count(read(t, name+".failed.csv.failed.csv"), "error_line") != 1 {
 		t.Errorf("the file of failed rows: %+v", again)
 	}
 }
 
-// What only the node can refuse must fail alone, too.
+// A row that only the node can reject must not fail the other rows in its batch.
 func TestImportBisects(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "record", "create", "product", "code=P3", "name=Taken")
@@ -171,7 +171,7 @@ func TestImportWithoutKey(t *testing.T) {
 	}
 }
 
-// An import that is cut off anywhere is continued, and nothing is made twice.
+// An import that is interrupted at any commit can be resumed without creating duplicates.
 func TestImportResumes(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("external_id,name,employees\n")
@@ -188,24 +188,24 @@ func TestImportResumes(t *testing.T) {
 		name := csvIn(t, b.String())
 		r := tradepost(t, d, "", "import", "account", name)
 		if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "--resume") {
-			t.Fatalf("cut off at commit %d: exit %d\n%s", fail, r.code, r.stderr)
+			t.Fatalf("interrupted at commit %d: exit %d\n%s", fail, r.code, r.stderr)
 		}
 		if fail > 1 {
 			for _, other := range [][]string{{"--mode", "create"}, {"--encoding", "windows-1252"}, {"--delimiter", ","}} {
 				if r := tradepost(t, d, "", append([]string{"import", "account", name, "--resume"}, other...)...); r.code != cli.ExitUsage {
-					t.Errorf("continued with %s: exit %d", other, r.code)
+					t.Errorf("resumed with %s: exit %d", other, r.code)
 				}
 			}
 			got := counted(t, d, cli.ExitFailed, "account", name, "--resume").Counts
 			if got != (api.Counts{Created: 446, Failed: 4}) {
-				t.Errorf("continued after commit %d: %+v", fail, got)
+				t.Errorf("resumed after commit %d: %+v", fail, got)
 			}
 			if n := strings.Count(read(t, name+".failed.csv"), "\n"); n != 5 {
 				t.Errorf("%d lines of failed rows, want 5", n)
 			}
 		}
 		if got := counted(t, d, cli.ExitFailed, "account", name).Counts; got.Created+got.Unchanged != 446 || fail > 1 && got.Created > 0 {
-			t.Errorf("over again: %+v", got)
+			t.Errorf("repeated import: %+v", got)
 		}
 		if got := figures(t, d, "report", "account"); got != "446" {
 			t.Errorf("%s accounts", got)
@@ -251,27 +251,27 @@ func TestImportLinks(t *testing.T) {
 	}
 	company := csvIn(t, "external_id,last_name,company\nA,Berg,Corner\n")
 	if got := counted(t, d, cli.ExitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
-		t.Errorf("a number by itself makes no company: %+v", got)
+		t.Errorf("linking by external ID must not create an account: %+v", got)
 	}
 	if got := counted(t, d, cli.ExitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").Counts; got != (api.Counts{Created: 1, Linked: 1}) {
-		t.Errorf("what the message says to do: %+v", got)
+		t.Errorf("with the suggested --map: %+v", got)
 	}
 }
 
-// The list of a fair has people whom the branch knows, under numbers of its own.
+// A trade show list contains existing contacts under different external IDs.
 func TestImportFindsWhoIsThere(t *testing.T) {
 	d := newDesk(t)
 	counted(t, d, cli.ExitOK, "contact", csvIn(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
 	fair := csvIn(t, "external_id,first_name,last_name,email\nF1,ANA,Silva,Ana@example.com\nF2,Eva,Dias,eva@example.com\n")
-	if got := counted(t, d, cli.ExitOK, "contact", fair, "--skip-doubles"); got.Counts != (api.Counts{Created: 1, Skipped: 1}) {
-		t.Errorf("left out: %+v", got)
+	if got := counted(t, d, cli.ExitOK, "contact", fair, "--skip-duplicates"); got.Counts != (api.Counts{Created: 1, Skipped: 1}) {
+		t.Errorf("with --skip-duplicates: %+v", got)
 	}
 	if got := counted(t, d, cli.ExitOK, "contact", fair); got.Counts != (api.Counts{Created: 1, Unchanged: 1, Alike: 1}) {
-		t.Errorf("told of: %+v", got)
+		t.Errorf("without --skip-duplicates: %+v", got)
 	}
 }
 
-// A row that links to one above it finds it, however near that is.
+// A row can link to an earlier row in the same file, even the one directly before it.
 func TestImportLinksWithinAFile(t *testing.T) {
 	d := newDesk(t)
 	name := csvIn(t, "external_id,name,parent,Owned by\nA,Acme,,\nB,Bolt,A,\nC,Cog,B,\nD,Dock,,cog\n")
@@ -304,13 +304,13 @@ func TestExportRoundTrip(t *testing.T) {
 		}
 	}
 	if raw := ok(t, d, "export", "account", "--raw"); strings.Contains(raw, "'=1+1") {
-		t.Errorf("--raw guards:\n%s", raw)
+		t.Errorf("--raw escaped a formula:\n%s", raw)
 	}
 	if lines := ok(t, d, "export", "account", "-o", "json"); strings.Count(lines, "\n") != 1 || !json.Valid([]byte(lines)) {
 		t.Errorf("no JSON line:\n%s", lines)
 	}
 	if got := counted(t, d, cli.ExitOK, "account", csvIn(t, safe)).Counts; got != (api.Counts{Unchanged: 1}) {
-		t.Errorf("the same node takes its export as a change: %+v", got)
+		t.Errorf("importing the node's own export changed records: %+v", got)
 	}
 	other := newDesk(t)
 	counted(t, other, cli.ExitOK, "account", csvIn(t, safe))
@@ -326,7 +326,7 @@ func TestExportRoundTrip(t *testing.T) {
 func TestFormulasAreGuarded(t *testing.T) {
 	b, err := os.ReadFile(filepath.Join(shared, "abuse", "csv-injection", "payloads.json"))
 	if err != nil {
-		t.Skip("the payloads are not beside the repository")
+		t.Skip("the CSV injection payloads are not available")
 	}
 	var payloads []any
 	must(t, json.Unmarshal(b, &payloads))
@@ -344,7 +344,7 @@ func TestFormulasAreGuarded(t *testing.T) {
 		must(t, err)
 		r := tradepost(t, d, string(raw), "record", "create", "account", "--json", "-")
 		if r.code != cli.ExitOK {
-			continue // a control character: no field takes it
+			continue // the payload has a control character, which no field accepts
 		}
 	}
 	out := ok(t, d, "export", "account", "--fields", "name")
@@ -355,12 +355,12 @@ func TestFormulasAreGuarded(t *testing.T) {
 	}
 	for _, cells := range rows {
 		if strings.ContainsAny(cells[0][:1], "=+-@\t\r") {
-			t.Errorf("not guarded: %q", cells[0])
+			t.Errorf("formula is not escaped: %q", cells[0])
 		}
 	}
 }
 
-// What an import did is taken back, and what it has done since it was stopped goes on.
+// TestJobCommands lists, undoes and removes an import job.
 func TestJobCommands(t *testing.T) {
 	d := newDesk(t)
 	got := counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n"))
@@ -368,7 +368,7 @@ func TestJobCommands(t *testing.T) {
 		t.Errorf("the list:\n%s", out)
 	}
 	if r := tradepost(t, d, "", "job", "undo", "1", "--no-input"); r.code != cli.ExitUsage {
-		t.Errorf("taken back without being asked: exit %d", r.code)
+		t.Errorf("undo without confirmation: exit %d", r.code)
 	}
 	if out := ok(t, d, "job", "undo", fmt.Sprint(got.Job), "--yes"); !strings.Contains(out, "2 deleted") {
 		t.Errorf("the undo:\n%s", out)
@@ -383,11 +383,11 @@ func TestJobCommands(t *testing.T) {
 	}
 	ok(t, d, "job", "remove", "1")
 	if r := tradepost(t, d, "", "job", "show", "1"); r.code != cli.ExitFailed {
-		t.Errorf("a job that is not there: exit %d", r.code)
+		t.Errorf("removed job: exit %d", r.code)
 	}
 }
 
-// An import tells how it understood the file where that may be wrong.
+// An import reports the format that it detected if the guess may be wrong.
 func TestImportGuesses(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "record", "create", "account", "external_id=A", "name=Acme")
@@ -412,7 +412,7 @@ func TestImportGuesses(t *testing.T) {
 	}
 }
 
-// A workbook goes out and comes in again without a change; so do JSON lines go out.
+// Exporting and importing a workbook changes nothing. The test also covers export as JSON lines.
 func TestWorkbookRoundTrip(t *testing.T) {
 	d, other := newDesk(t), newDesk(t)
 	ok(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR", "number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")
@@ -421,9 +421,9 @@ func TestWorkbookRoundTrip(t *testing.T) {
 	for _, entity := range []string{"account", "order", "activity"} {
 		name := fileIn(t, "export.xlsx", ok(t, d, "export", entity, "--format", "xlsx"))
 		if got := counted(t, d, cli.ExitOK, entity, name).Counts; got != (api.Counts{Unchanged: 1}) {
-			t.Errorf("%s: the same node takes its export as a change: %+v", entity, got)
+			t.Errorf("%s: importing the node's own export changed records: %+v", entity, got)
 		}
-		if entity == "order" { // its account is another record there
+		if entity == "order" { // its account has a different ID on the other node
 			continue
 		}
 		counted(t, other, cli.ExitOK, entity, name)

@@ -17,8 +17,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
-// watched serves the desk anew with a witness and the default quotas, and returns what runs a command
-// as a user with an e-mail address.
+// enableAudit serves the node again with an audit log and the default read quotas. It returns a function
+// that runs a command as the user ana@example.com.
 func (d *desk) watched(t *testing.T) func(...string) result {
 	t.Helper()
 	key, _, err := note.GenerateKey(nil, "test")
@@ -36,35 +36,35 @@ func (d *desk) watched(t *testing.T) func(...string) result {
 	return func(args ...string) result { return tradepost(t, d, "", append(args, "--token-file", token)...) }
 }
 
-// From who asks for a role to who approves it and ends it.
+// TestBreakGlassLifecycle requests, approves and ends break-glass access.
 func TestEmergencyLife(t *testing.T) {
 	d := newDesk(t)
 	for _, req := range catalog.Roles("system") {
 		d.mustCommit(req)
 	}
 	ana := d.watched(t)
-	asked := ana("emergency", "ask", "service", "Rui is ill", "--ticket", "4711", "--minutes", "30")
+	asked := ana("role", "break-glass", "request", "service", "Rui is ill", "--ticket", "4711", "--minutes", "30")
 	if asked.code != cli.ExitOK {
 		t.Fatalf("exit %d\n%s", asked.code, asked.stderr)
 	}
 	id := strings.Fields(asked.stdout)[1]
-	if r := ana("emergency", "approve", id); r.code != cli.ExitDenied {
-		t.Errorf("approved by who has asked: exit %d\n%s", r.code, r.stdout)
+	if r := ana("role", "break-glass", "approve", id); r.code != cli.ExitDenied {
+		t.Errorf("self-approval: exit %d\n%s", r.code, r.stdout)
 	}
-	ok(t, d, "emergency", "approve", id)
-	wants(t, ok(t, d, "emergency", "list"), "ana@example.com", "service", "Rui is ill", "4711")
-	wants(t, ok(t, d, "conflict", "list", "--kind", "alert"), "emergency")
-	ok(t, d, "emergency", "end", id)
+	ok(t, d, "role", "break-glass", "approve", id)
+	wants(t, ok(t, d, "role", "break-glass", "list"), "ana@example.com", "service", "Rui is ill", "4711")
+	wants(t, ok(t, d, "review", "list", "--kind", "alert"), "emergency")
+	ok(t, d, "role", "break-glass", "end", id)
 
 	ana("record", "list", "emergency")
-	wants(t, ok(t, d, "insider", "list"), "ana@example.com", "nothing")
-	if r := tradepost(t, d, "", "insider", "lift", "ana@example.com"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "holds nobody up") {
+	wants(t, ok(t, d, "audit", "anomaly", "list"), "ana@example.com", "nothing")
+	if r := tradepost(t, d, "", "audit", "anomaly", "unblock", "ana@example.com"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "holds nobody up") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-// Busy hours in a call centre with real customers, and the imports before them, hold nobody up and
-// alarm nobody: 30 calls an hour, and between them the lists that people look through.
+// Normal work must not trigger an alert or block a user. The test imports real customer data and simulates
+// a busy call center: 30 calls an hour, plus browsing lists.
 func TestInsider_NobodyMeetsItAtWork(t *testing.T) {
 	dir := dataset(t, "northwind")
 	d := newDesk(t)
@@ -90,7 +90,7 @@ func TestInsider_NobodyMeetsItAtWork(t *testing.T) {
 		for call := range 30 {
 			id := names[(hour*30+call*7)%len(names)]
 			do("search", fmt.Sprintf("%c", 'a'+rune(call%26)))
-			do("customer", "show", id)
+			do("record", "customer", "show", id)
 			do("record", "list", "order", "--filter", `account == "`+id+`"`, "--limit", "20")
 		}
 		for _, entity := range []string{"account", "order", "contact", "product"} {
@@ -105,8 +105,8 @@ func TestInsider_NobodyMeetsItAtWork(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("at most %d different records in an hour", most)
+	t.Logf("at most %d distinct records per hour", most)
 	if most < 100 {
-		t.Error("nobody counted")
+		t.Error("fewer than 100 reads were counted")
 	}
 }

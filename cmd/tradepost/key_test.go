@@ -14,26 +14,26 @@ import (
 
 func TestKeys(t *testing.T) {
 	d := newDesk(t)
-	wants(t, ok(t, d, "key", "status"), "in force")
-	wants(t, ok(t, d, "key", "rotate"), "in force", "not yet in force")
+	wants(t, ok(t, d, "operator", "key", "status"), "in force")
+	wants(t, ok(t, d, "operator", "key", "rotate"), "in force", "not yet in force")
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
-	out := ok(t, d, "key", "export", "--to", identity.Recipient().String())
+	out := ok(t, d, "operator", "key", "export", "--to", identity.Recipient().String())
 	ring, err := keyring.Open(keyring.Config{Now: d.clock})
 	must(t, err)
 	must(t, ring.Bring(strings.NewReader(out), strings.NewReader(identity.String()), nil))
 	if n := len(ring.Ring().Roots()); n != 2 {
-		t.Errorf("%d keys come back of the export", n)
+		t.Errorf("export contains %d keys, want 2", n)
 	}
 	other, err := age.GenerateX25519Identity()
 	must(t, err)
 	if err := ring.Bring(strings.NewReader(out), strings.NewReader(other.String()), nil); err == nil {
-		t.Error("another identity opens the export")
+		t.Error("a different identity decrypted the export")
 	}
-	if r := tradepost(t, d, "", "key", "export", "--to", "age1nobody"); r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
+	if r := tradepost(t, d, "", "operator", "key", "export", "--to", "age1nobody"); r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
 		t.Errorf("%d %s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != cli.ExitUsage {
+	if r := tradepost(t, d, "", "operator", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != cli.ExitUsage {
 		t.Errorf("%d %s", r.code, r.stderr)
 	}
 }
@@ -46,20 +46,20 @@ func TestNodeDecommission(t *testing.T) {
 	ok(t, d, "record", "create", "site", "name=lisbon", "territories=iberia,nordic")
 	var sites struct{ Items []struct{ ID string } }
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "list", "site", "-o", "json")), &sites))
-	ok(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // which the node has not heard
+	ok(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // the node has not received this change
 	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
 		t.Errorf("a node that is not drained: %+v", r)
 	}
-	wants(t, ok(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is refused")
+	wants(t, ok(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is no longer accepted")
 	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == cli.ExitOK {
 		t.Errorf("removed twice: %s", r.stdout)
 	}
-	wants(t, ok(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is refused", "lisbon", "iberia, nordic", "new password", "key export") // as it turns out later
+	wants(t, ok(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export") // the theft is discovered after the removal
 	wants(t, ok(t, d, "node", "list"), "removed")
-	wants(t, ok(t, d, "key", "status"), "not yet in force")
+	wants(t, ok(t, d, "operator", "key", "status"), "not yet in force")
 }
 
-// TestRecordReveal: where nobody takes down who sees what, nothing is revealed.
+// TestRecordReveal checks that a node without an audit log does not reveal encrypted fields.
 func TestRecordReveal(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "record", "create", "contact", "last_name=Silva")
@@ -76,10 +76,10 @@ func TestRecordReveal(t *testing.T) {
 
 func TestFieldAdd_Sealed(t *testing.T) {
 	d := newDesk(t)
-	ok(t, d, "field", "add", "contact", "passport", "--kind", "sealed", "--indexed")
-	wants(t, ok(t, d, "entity", "show", "contact"), "passport", "sealed")
+	ok(t, d, "schema", "field", "add", "contact", "passport", "--kind", "sealed", "--indexed")
+	wants(t, ok(t, d, "schema", "entity", "show", "contact"), "passport", "sealed")
 	for _, flag := range []string{"--unique", "--search"} {
-		if r := tradepost(t, d, "", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == cli.ExitOK || !strings.Contains(r.stderr, "sealed, so it cannot be unique") {
+		if r := tradepost(t, d, "", "schema", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == cli.ExitOK || !strings.Contains(r.stderr, "sealed, so it cannot be unique") {
 			t.Errorf("%s: %d %s", flag, r.code, r.stderr)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// created makes a record and returns it.
+// createRecord creates a record and returns it.
 func created(t *testing.T, d *desk, args ...string) api.Item {
 	t.Helper()
 	var w cli.WrittenText
@@ -22,15 +22,15 @@ func TestLeadConvert(t *testing.T) {
 	lead := created(t, d, "lead", "first_name=Rui", "last_name=Costa", "company=Costa Lda")
 	r := tradepost(t, d, "", "lead", "convert", lead.ID)
 	if r.code != cli.ExitFailed {
-		t.Errorf("a lead that may be a customer: exit %d", r.code)
+		t.Errorf("lead that matches an account: exit %d", r.code)
 	}
 	wants(t, r.stderr, "--account", costa.ID, "Costa", "name", "[resembles]")
 	out := ok(t, d, "lead", "convert", lead.ID, "--account", costa.ID, "name=Nets", "amount=950 EUR")
 	wants(t, out, "account "+costa.ID+" Costa", "Rui Costa", "Nets", "saved everywhere")
 	if r := tradepost(t, d, "", "lead", "convert", lead.ID, "--no-opportunity", "name=Nets"); r.code != cli.ExitUsage {
-		t.Errorf("fields of no opportunity: exit %d", r.code)
+		t.Errorf("opportunity fields with --no-opportunity: exit %d", r.code)
 	}
 	if r := tradepost(t, d, "", "lead", "convert", lead.ID, "--account", "new"); r.code != cli.ExitFailed {
-		t.Errorf("a lead that is converted: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("already converted lead: exit %d\n%s", r.code, r.stderr)
 	}
 }

@@ -1,8 +1,7 @@
-// Command tradepost runs a node of a Tradepost cluster, and is the command line
-// for its admins and for scripts.
+// Command tradepost runs a node of a Tradepost cluster and is the CLI for admins and scripts.
 //
-// Only main.go touches the process. commands.go lists the commands, which are in
-// the subpackages of package cli.
+// Only main.go accesses process state such as files, signals and the environment. commands.go builds
+// the command tree from the subpackages of package cli.
 package main
 
 import (
@@ -20,7 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// version is set with -ldflags "-X main.version=…"; see programVersion.
+// version is set with -ldflags "-X main.version=…"; see buildVersion.
 var version string
 
 func main() { os.Exit(mainCode()) }
@@ -39,12 +38,13 @@ func mainCode() int {
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
 		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
-		Restartable: restartable, Restart: restart,
+		Restartable: restartable, Restart: restart, ConfigDir: os.UserConfigDir,
 	}
 	return run(ctx, w, os.Args[1:])
 }
 
-// restartable tries the command line of this process on the file that has its name now.
+// restartable checks that a restart would succeed, by running the binary now on disk with this process's
+// arguments and --dry-run.
 func restartable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -52,13 +52,13 @@ func restartable(ctx context.Context) error {
 	trial.Args = append(trial.Args, "--dry-run")
 	out, err := trial.CombinedOutput()
 	if said, _, _ := strings.Cut(string(out), "\n"); err != nil {
-		return fmt.Errorf("the program on its disk would not start (%w) %s", err, said)
+		return fmt.Errorf("the binary on disk would not start (%w) %s", err, said)
 	}
 	return nil
 }
 
-// restart looks the file up by the name that it was started with, so that a link that was changed
-// leads to the new release. The process id stays: no supervisor is needed, and none notices.
+// restart re-executes the binary. It resolves the name that the process was started with, so an updated
+// symlink leads to the new version. The process ID does not change, so no supervisor is involved.
 func restart() error {
 	file, err := exec.LookPath(os.Args[0])
 	if err != nil {
@@ -67,8 +67,7 @@ func restart() error {
 	return syscall.Exec(file, os.Args, os.Environ())
 }
 
-// localZone returns the time zone of this computer, by the name that other computers
-// know it by if it has one.
+// localZone returns this machine's time zone, under its IANA name if it has one.
 func localZone() *time.Location {
 	name := os.Getenv("TZ")
 	if link, err := os.Readlink("/etc/localtime"); name == "" && err == nil {

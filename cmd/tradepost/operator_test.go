@@ -26,16 +26,18 @@ import (
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
 
-// ofRealMasters show what a desk has not; TestOperator does for them what TestEveryListHasJSON does for the rest.
-var ofRealMasters = []string{"operator autopilot get", "operator autopilot state", "operator gossip list", "operator gossip members", "cert list", "upgrade status", "upgrade check"}
+// masterOnlyCommands need a real master, which a testNode is not. TestOperator checks their JSON output,
+// and TestEveryListHasJSON checks the rest.
+var ofRealMasters = []string{"operator autopilot get", "operator autopilot state", "operator gossip list", "operator gossip members", "operator cert list", "operator upgrade status", "operator upgrade check"}
 
-// loneMaster runs a cluster of one master, and returns how commands reach it, and its directory.
+// startSingleMaster runs a single-master cluster. It returns a testNode with only the address and token
+// set, and the data directory.
 func loneMaster(t *testing.T) (*desk, string) {
 	t.Helper()
 	s, env := config.Default(), config.Env{Logger: slog.New(slog.DiscardHandler)}
 	s.Dir, s.RaftLog = t.TempDir(), "memory"
 	s.Listen = config.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
-	s.Advertise.Sync = "127.0.0.1:1" // a join string needs a port, and nobody calls
+	s.Advertise.Sync = "127.0.0.1:1" // a join string needs a port; nothing connects to it
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
 	n, err := server.Open(s, env)
@@ -69,39 +71,40 @@ func TestOperator(t *testing.T) {
 		{"operator autopilot set --stabilization 42s", cli.ExitOK, "42s"},
 		{"operator autopilot set --max-trailing 777", cli.ExitOK, "42s"},
 		{"operator autopilot set --min-quorum 1", cli.ExitUsage, "min_quorum"},
-		{"operator autopilot set", cli.ExitUsage, "say what"},
+		{"operator autopilot set", cli.ExitUsage, "no settings to update"},
 		{"operator autopilot get", cli.ExitOK, "777"},
 		{"node promote 1", cli.ExitOK, "promoted"},
 		{"node demote 1 --yes", cli.ExitFailed, "lose their quorum"},
 		{"node demote 7", cli.ExitFailed, "no such node"},
-		{"upgrade hold", cli.ExitOK, "held"},
-		{"upgrade status", cli.ExitOK, "holds"},
-		{"upgrade hold --release --yes", cli.ExitOK, "not held"},
-		{"upgrade rollback", cli.ExitFailed, "it is final"},
-		{"upgrade finalize -o json", cli.ExitOK, `"held": false`},
+		{"operator upgrade hold", cli.ExitOK, "held"},
+		{"operator upgrade status", cli.ExitOK, "yes"},
+		{"operator upgrade hold --release --yes", cli.ExitOK, "not held"},
+		{"operator upgrade rollback", cli.ExitFailed, "it is final"},
+		{"operator upgrade finalize -o json", cli.ExitOK, `"held": false`},
 		{"operator raft recover", cli.ExitUsage, "two clusters"},
 	} {
 		if r := tradepost(t, d, "", strings.Fields(step.line)...); r.code != step.exit || !strings.Contains(r.stdout+r.stderr, step.says) {
 			t.Errorf("%s: want exit %d and %q, got %+v", step.line, step.exit, step.says, r)
 		}
 	}
-	tradepost(t, d, "", "operator", "gossip", "rotate") // the cluster's first key may be on its way already
+	tradepost(t, d, "", "operator", "gossip", "rotate") // may fail if the cluster's first key rotation is still in progress
 	wants(t, ok(t, d, "operator", "gossip", "list"), "primary", "installed")
 	wants(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "on its way already")
-	before := ok(t, d, "cert", "list")
+	before := ok(t, d, "operator", "cert", "list")
 	var rotated cli.Listing[api.Certificate]
-	must(t, json.Unmarshal([]byte(ok(t, d, "cert", "rotate", "-o", "json")), &rotated))
-	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(ok(t, d, "cert", "list"), serial) {
+	must(t, json.Unmarshal([]byte(ok(t, d, "operator", "cert", "rotate", "-o", "json")), &rotated))
+	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(ok(t, d, "operator", "cert", "list"), serial) {
 		t.Errorf("serial %s after\n%s", serial, before)
 	}
 	late := func(w *cli.World) { w.Now = func() time.Time { return rotated.Items[0].Ends.Add(-time.Hour) } }
-	if r := runIn(t, d, late, "", "cert", "list", "--detailed-exitcode"); r.code != cli.ExitAttention {
-		t.Errorf("an hour before a certificate ends: %+v", r)
+	if r := runIn(t, d, late, "", "operator", "cert", "list", "--detailed-exitcode"); r.code != cli.ExitAttention {
+		t.Errorf("one hour before the certificate expires: %+v", r)
 	}
 	t.Run("debug", func(t *testing.T) { testCanaries(t, d, dir) })
 }
 
-// testCanaries puts secrets and people wherever a node has some, and looks for them in its bundle.
+// testCanaries plants secrets and personal data throughout a node and checks that none appear in its debug
+// bundle.
 func testCanaries(t *testing.T, d *desk, dir string) {
 	canaries := []string{"Canary Customer", "canary.user@example.com", "canary-mail-login", "canary-mail-password", "canarysearched"}
 	ok(t, d, "record", "create", "account", "name="+canaries[0])
@@ -114,7 +117,7 @@ func testCanaries(t *testing.T, d *desk, dir string) {
 	for _, key := range []string{"ca.key", "node.key"} {
 		canaries = append(canaries, strings.Split(string(readFile(t, filepath.Join(dir, key))), "\n")[2])
 	}
-	ok(t, d, "debug", "--config", config, "--out", bundle, "--duration", "10ms")
+	ok(t, d, "operator", "debug", "--config", config, "--out", bundle, "--duration", "10ms")
 
 	files, m := unpackBundle(t, bundle)
 	for _, f := range m.Files {
@@ -123,9 +126,10 @@ func testCanaries(t *testing.T, d *desk, dir string) {
 		}
 	}
 	if !slices.ContainsFunc(m.Files, func(f debugbundle.File) bool { return slices.Contains(f.Withheld, "mail.user") }) {
-		t.Errorf("the manifest does not say what was withheld: %+v", m)
+		t.Errorf("the manifest does not list the redacted field: %+v", m)
 	}
-	// These show that the search sees into documents, metrics and packed profiles.
+	// These strings must be found, which proves that the scan covers documents, metrics and compressed
+	// profiles.
 	allowed := []string{"Allowedville", "tradepost_autopilot_healthy 1", "memberLoop"}
 	for _, text := range slices.Concat(canaries, allowed) {
 		report, err := leakscan.For(text).Dirs(files)
@@ -134,16 +138,16 @@ func testCanaries(t *testing.T, d *desk, dir string) {
 		}
 	}
 
-	ok(t, d, "debug", "--config", config, "--out", bundle, "--addr", "127.0.0.1:1")
+	ok(t, d, "operator", "debug", "--config", config, "--out", bundle, "--addr", "127.0.0.1:1")
 	_, m = unpackBundle(t, bundle)
 	for _, f := range m.Files {
 		if (f.Missing != "") != strings.HasPrefix(f.Name, "node/") {
-			t.Errorf("of a node that is down: %+v", f)
+			t.Errorf("bundle of an unreachable node: %+v", f)
 		}
 	}
 }
 
-// unpackBundle puts all files into one directory.
+// unpackBundle extracts a bundle into a flat directory and returns it with the manifest.
 func unpackBundle(t *testing.T, name string) (dir string, m debugbundle.Manifest) {
 	t.Helper()
 	z, err := gzip.NewReader(bytes.NewReader(readFile(t, name)))

@@ -15,7 +15,7 @@ func TestPlacement_PrintsWhatTheDocsShow(t *testing.T) {
 	blocks := strings.Split(string(page), "```")
 	wish, captures := strings.TrimPrefix(blocks[1], "yaml"), strings.Split(blocks[len(blocks)-2], "$ tradepost ")[1:]
 	if len(captures) == 0 {
-		t.Fatal("the page ends with no captures")
+		t.Fatal("no sample output at the end of the page")
 	}
 	for _, capture := range captures {
 		line, want, _ := strings.Cut(capture, "\n")
@@ -31,7 +31,7 @@ func TestPlacement_WarnsOfAnEditedPlan(t *testing.T) {
 	ok(t, nil, "plan", "../../docs/fleet.yaml", "--fleet", "file", "--save", name)
 	text, err := os.ReadFile(name)
 	must(t, err)
-	for _, args := range [][]string{{"placement", "show", "-", "-o", "json"}, {"placement", "diff", name, "-"}} {
+	for _, args := range [][]string{{"plan", "show", "-", "-o", "json"}, {"plan", "diff", name, "-"}} {
 		r := tradepost(t, nil, strings.Replace(string(text), "EUR", "USD", 1), args...)
 		if r.code != cli.ExitOK || strings.Count(r.stderr, "was changed") != 1 || !strings.Contains(r.stderr, "in: currency") {
 			t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)

@@ -11,14 +11,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// From an administrator who makes a role to a user who has it, and to who has left.
+// TestRoleLifecycle creates a role, checks its effect on a user, and then deactivates the user.
 func TestRoleLife(t *testing.T) {
 	d := newDesk(t)
 	for _, req := range catalog.Roles("system") {
 		d.mustCommit(req)
 	}
 	acme := strings.Fields(ok(t, d, "record", "create", "account", "name=Acme", "annual_revenue=5000 EUR", "rating=hot"))[1]
-	ok(t, d, "role", "set", "interns", "account", "--read", "all", "--edit", "all", "--hide", "annual_revenue", "--fix", "rating")
+	ok(t, d, "role", "set", "interns", "account", "--read", "all", "--edit", "all", "--hide", "annual_revenue", "--read-only", "rating")
 	ok(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis", "--role", "interns")
 	wants(t, ok(t, d, "role", "list"), "interns", "ana@example.com", "shipping")
 	wants(t, ok(t, d, "role", "show", "interns"), "account", "annual_revenue", "rating")
@@ -38,7 +38,7 @@ func TestRoleLife(t *testing.T) {
 		t.Helper()
 		r := as(words...)
 		if r.code == cli.ExitOK {
-			t.Errorf("%v is done", words)
+			t.Errorf("%v succeeded, want an error", words)
 		}
 		wants(t, r.stderr, want)
 	}
@@ -49,11 +49,11 @@ func TestRoleLife(t *testing.T) {
 
 	person := strings.Fields(ok(t, d, "record", "create", "contact", "last_name=Costa", "account="+acme))[1]
 	customer := filepath.Join(t.TempDir(), "customer.token")
-	must(t, os.WriteFile(customer, []byte(ok(t, d, "customer", "token", person)), 0o600))
+	must(t, os.WriteFile(customer, []byte(ok(t, d, "record", "customer", "token", person)), 0o600))
 	if r := tradepost(t, d, "", "record", "list", "account", "--token-file", customer); r.code != cli.ExitOK || !strings.Contains(r.stdout, "Acme") || strings.Contains(r.stdout, "5000") {
 		t.Errorf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
-	ok(t, d, "customer", "token", person, "--end")
+	ok(t, d, "record", "customer", "token", person, "--revoke")
 
 	ok(t, d, "role", "set", "interns", "account", "--hide", "")
 	if r := as("record", "list", "account", "--filter", "annual_revenue > 1"); r.code != cli.ExitOK {

@@ -16,52 +16,52 @@ func TestRuleLife(t *testing.T) {
 	ok(t, d, "record", "create", "opportunity", "name=Next", "account.name=Acme")
 
 	expression := `stage != "Closed Won" || amount > 0`
-	wants(t, ok(t, d, "rule", "test", "--entity", "opportunity", "--expression", expression, "--message", "How much?"), "1 of 2 opportunity records break the rule", "Old", "How much?")
-	ok(t, d, "rule", "add", "won", "--entity", "opportunity", "--field", "amount", "--expression", expression, "--message", "A sale that is won has an amount")
-	wants(t, ok(t, d, "rule", "list"), "won", "opportunity", "validation", expression)
-	wants(t, ok(t, d, "rule", "show", "won"), "A sale that is won has an amount", "active      true")
+	wants(t, ok(t, d, "schema", "rule", "test", "--entity", "opportunity", "--expression", expression, "--message", "How much?"), "1 of 2 opportunity records break the rule", "Old", "How much?")
+	ok(t, d, "schema", "rule", "add", "won", "--entity", "opportunity", "--field", "amount", "--expression", expression, "--message", "A sale that is won has an amount")
+	wants(t, ok(t, d, "schema", "rule", "list"), "won", "opportunity", "validation", expression)
+	wants(t, ok(t, d, "schema", "rule", "show", "won"), "A sale that is won has an amount", "active      true")
 
 	r := tradepost(t, d, "", "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
 	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "amount: A sale that is won has an amount") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "rule", "test", "won", "--detailed-exitcode"); r.code != cli.ExitAttention {
-		t.Errorf("a rule that a record breaks: exit %d", r.code)
+	if r := tradepost(t, d, "", "schema", "rule", "test", "won", "--detailed-exitcode"); r.code != cli.ExitAttention {
+		t.Errorf("violated rule: exit %d", r.code)
 	}
-	wants(t, ok(t, d, "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
+	wants(t, ok(t, d, "schema", "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
 	var out struct{ Item api.RuleTrial }
-	must(t, json.Unmarshal([]byte(ok(t, d, "rule", "test", "won", "--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")), &out))
+	must(t, json.Unmarshal([]byte(ok(t, d, "schema", "rule", "test", "won", "--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")), &out))
 	if out.Item.Broken != 2 || out.Item.Checked != 2 || !strings.Contains(out.Item.Examples[0].Message, `would be "call", not ""`) {
 		t.Errorf("%+v", out.Item)
 	}
 
-	ok(t, d, "rule", "add", "next", "--entity", "opportunity", "--kind", "computed", "--field", "next_step", "--expression", `"call " + name`)
+	ok(t, d, "schema", "rule", "add", "next", "--entity", "opportunity", "--kind", "computed", "--field", "next_step", "--expression", `"call " + name`)
 	for _, want := range []string{"2 of 2 records", "0 of 2 records"} {
-		wants(t, ok(t, d, "rule", "apply", "next"), want)
+		wants(t, ok(t, d, "schema", "rule", "apply", "next"), want)
 	}
 	wants(t, ok(t, d, "record", "list", "opportunity", "--fields", "next_step"), "call Old", "call Next")
-	ok(t, d, "rule", "add", "short", "--entity", "opportunity", "--expression", `size(next_step) <= 9`)
-	ok(t, d, "rule", "edit", "next", "--expression", `"phone " + name`)
-	wants(t, ok(t, d, "rule", "apply", "next"), "1 of 2 records", "1 keep theirs")
-	ok(t, d, "rule", "remove", "short")
-	if r := tradepost(t, d, "", "rule", "apply", "won"); r.code != cli.ExitFailed {
-		t.Errorf("a rule that computes nothing is applied: exit %d", r.code)
+	ok(t, d, "schema", "rule", "add", "short", "--entity", "opportunity", "--expression", `size(next_step) <= 9`)
+	ok(t, d, "schema", "rule", "edit", "next", "--expression", `"phone " + name`)
+	wants(t, ok(t, d, "schema", "rule", "apply", "next"), "1 of 2 records", "1 keep theirs")
+	ok(t, d, "schema", "rule", "remove", "short")
+	if r := tradepost(t, d, "", "schema", "rule", "apply", "won"); r.code != cli.ExitFailed {
+		t.Errorf("apply a validation rule: exit %d", r.code)
 	}
 
 	for expression, want := range map[string]string{`amount >`: "1:9: the end", `amont > 0`: `did you mean "amount"?`, `name.matches("(a+)+$")`: "no function matches"} {
-		for _, args := range [][]string{{"rule", "edit", "won", "--expression", expression}, {"rule", "test", "won", "--expression", expression}} {
+		for _, args := range [][]string{{"schema", "rule", "edit", "won", "--expression", expression}, {"schema", "rule", "test", "won", "--expression", expression}} {
 			if r := tradepost(t, d, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, want) {
 				t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
 			}
 		}
 	}
-	if r := tradepost(t, d, "", "rule", "edit", "lost", "--active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no such rule") {
+	if r := tradepost(t, d, "", "schema", "rule", "edit", "lost", "--active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no such rule") {
 		t.Errorf("exit %d\n%s", r.code, r.stderr)
 	}
-	ok(t, d, "rule", "edit", "won", "--active=false")
+	ok(t, d, "schema", "rule", "edit", "won", "--active=false")
 	ok(t, d, "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
-	ok(t, d, "rule", "remove", "won")
-	if out := ok(t, d, "rule", "list"); strings.Contains(out, "won") {
-		t.Errorf("the rule is still there:\n%s", out)
+	ok(t, d, "schema", "rule", "remove", "won")
+	if out := ok(t, d, "schema", "rule", "list"); strings.Contains(out, "won") {
+		t.Errorf("removed rule is still listed:\n%s", out)
 	}
 }

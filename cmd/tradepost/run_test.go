@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// tradepost runs a command in memory against the desk, nil for none.
+// tradepost runs a command in process against d, which may be nil.
 func tradepost(tb testing.TB, d *desk, stdin string, args ...string) result {
 	tb.Helper()
 	return runIn(tb, d, nil, stdin, args...)
@@ -29,7 +29,7 @@ func runIn(tb testing.TB, d *desk, edit func(*cli.World), stdin string, args ...
 		Lookup:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.Create(name) },
-		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command ended the process") },
+		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command called Exit") },
 	}
 	if edit != nil {
 		edit(w)
@@ -38,7 +38,7 @@ func runIn(tb testing.TB, d *desk, edit func(*cli.World), stdin string, args ...
 	return result{code, out.String(), errs.String()}
 }
 
-// ok demands that a command succeeded, and returns its output.
+// ok runs a command that must succeed, and returns its standard output.
 func ok(tb testing.TB, d *desk, args ...string) string {
 	tb.Helper()
 	r := tradepost(tb, d, "", args...)

@@ -31,17 +31,17 @@ func TestScripts(t *testing.T) {
 		Dir: "testdata/script", RequireExplicitExec: true, UpdateScripts: *update,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("SHARED", data)
-			for _, name := range []string{"HTTP1", "SYNC1", "RAFT1", "HTTP2"} {
+			for _, name := range []string{"HTTP1", "SYNC1", "RAFT1", "HTTP2", "SYNC2", "RAFT2", "HTTP3"} {
 				e.Setenv(name, testport.Reserve(t))
 			}
 			return nil
 		},
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"ready": ready, "backup-settings": backupSettings},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"ready": ready, "backup-settings": backupSettings, "setenv-file": setenvFile},
 	})
 }
 
-// ready waits until the node at an address can serve and holds an entity:
-// ready ADDRESS TOKEN-FILE ENTITY.
+// ready waits until the node at an address is ready and its schema has an entity. Usage: ready ADDRESS
+// TOKEN-FILE ENTITY.
 func ready(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: ready ADDRESS TOKEN-FILE ENTITY")
@@ -69,4 +69,9 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 			ts.Fatalf("%s is not ready or has no entity %s: %v", args[0], args[2], err)
 		}
 	}
+}
+
+// setenvFile sets a variable to the trimmed content of a file: setenv-file NAME FILE.
+func setenvFile(ts *testscript.TestScript, _ bool, args []string) {
+	ts.Setenv(args[0], strings.TrimSpace(ts.ReadFile(args[1])))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// signIn signs somebody in as a browser does.
+// signIn signs a user in like a browser.
 func signIn(t *testing.T, d *desk, proof string) {
 	t.Helper()
 	resp, err := http.Post(d.url+"/api/v1/session", "application/json", strings.NewReader(proof))
@@ -22,8 +22,8 @@ func signIn(t *testing.T, d *desk, proof string) {
 	}
 }
 
-// From an invitation to who is signed out everywhere. A password is typed or piped in, never an
-// argument.
+// TestSignInLifecycle covers a user from invitation to signing out everywhere. A password is typed or
+// piped in, and never passed as an argument.
 func TestSignInLife(t *testing.T) {
 	d := newDesk(t)
 	ok(t, d, "user", "add", "ana@example.com", "--name", "Ana Reis")
@@ -33,7 +33,7 @@ func TestSignInLife(t *testing.T) {
 		t.Fatalf("link %q", link)
 	}
 	signIn(t, d, `{"invitation":"`+invitation+`","password":"gravel umbrella sonata"}`)
-	wants(t, ok(t, d, "session", "list"), "ana@example.com", "invitation", "127.0.0.1")
+	wants(t, ok(t, d, "user", "session", "list"), "ana@example.com", "invitation", "127.0.0.1")
 
 	if r := tradepost(t, d, "ladder quartz violin\n", "user", "password", "ana@example.com"); r.code != cli.ExitOK || !strings.Contains(r.stderr, "tokens have ended") {
 		t.Fatalf("piped in: exit %d\n%s", r.code, r.stderr)
@@ -46,24 +46,24 @@ func TestSignInLife(t *testing.T) {
 		}, "", "user", "password", "ana@example.com")
 	}
 	if r := typed("marble cactus piano", "marble cactus pianO"); r.code != cli.ExitUsage {
-		t.Errorf("two that differ: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("mismatched passwords: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := typed("ana reis", "ana reis"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "at least 12") {
-		t.Errorf("a short one: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("short password: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := typed("marble cactus piano", "marble cactus piano"); r.code != cli.ExitOK || strings.Contains(r.stderr+r.stdout, "cactus") {
 		t.Errorf("typed: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
 	if r := tradepost(t, d, "", "user", "password", "ana@example.com"); r.code != cli.ExitUsage {
-		t.Errorf("nothing: exit %d\n%s", r.code, r.stderr)
+		t.Errorf("empty input: exit %d\n%s", r.code, r.stderr)
 	}
 
 	signIn(t, d, `{"email":"ana@example.com","password":"marble cactus piano"}`)
-	id := strings.Fields(strings.Split(ok(t, d, "session", "list", "ana@example.com"), "\n")[1])[0]
-	ok(t, d, "session", "end", id)
+	id := strings.Fields(strings.Split(ok(t, d, "user", "session", "list", "ana@example.com"), "\n")[1])[0]
+	ok(t, d, "user", "session", "revoke", id)
 	signIn(t, d, `{"email":"ana@example.com","password":"marble cactus piano"}`)
 	ok(t, d, "user", "signout", "ana@example.com")
-	if out := ok(t, d, "session", "list"); strings.Contains(out, "ana@example.com") {
-		t.Errorf("signed out, and still there:\n%s", out)
+	if out := ok(t, d, "user", "session", "list"); strings.Contains(out, "ana@example.com") {
+		t.Errorf("session is still listed after sign-out:\n%s", out)
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// walk calls fn with every command of the tree but cobra's own.
+// walk calls fn for every command in the tree, except hidden ones and completion.
 func walk(cmd *cobra.Command, fn func(*cobra.Command)) {
 	fn(cmd)
 	for _, k := range cmd.Commands() {
@@ -36,8 +36,8 @@ func tree() *cobra.Command {
 	return rootCommand(&cli.Env{World: &cli.World{Lookup: func(string) (string, bool) { return "", false }}})
 }
 
-// TestHelp keeps what every command says of itself, so that a change of the
-// command line is seen in review.
+// TestHelp compares every command's help with a golden file, so that CLI changes are visible in code
+// review.
 func TestHelp(t *testing.T) {
 	walk(tree(), func(cmd *cobra.Command) {
 		path := strings.Fields(cmd.CommandPath())
@@ -61,7 +61,7 @@ func TestHelp(t *testing.T) {
 	})
 }
 
-// TestTree holds the command tree: no verb goes unseen, and TestHelp sees those that come.
+// TestTree checks that every golden help file belongs to an existing command. TestHelp checks the reverse.
 func TestTree(t *testing.T) {
 	got := map[string]bool{}
 	walk(tree(), func(cmd *cobra.Command) { got[strings.ReplaceAll(cmd.CommandPath(), " ", "-")+".txt"] = true })
@@ -69,12 +69,37 @@ func TestTree(t *testing.T) {
 	must(t, err)
 	for _, f := range files {
 		if !got[f.Name()] {
-			t.Errorf("%s is the help of a command that is gone", f.Name())
+			t.Errorf("%s is the help of a command that no longer exists", f.Name())
 		}
 	}
 }
 
-// newBusyDesk has one of everything that is listed or shown.
+func TestTree_TopLevelIsSmallAndGrouped(t *testing.T) {
+	root := tree()
+	root.InitDefaultCompletionCmd()
+	visible := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool { return cmd.Hidden })
+	if len(visible) > 35 {
+		t.Errorf("%d top-level commands, want at most 35", len(visible))
+	}
+	for _, cmd := range visible {
+		if !root.ContainsGroup(cmd.GroupID) {
+			t.Errorf("%s is in no group", cmd.Name())
+		}
+	}
+	walk(root, func(cmd *cobra.Command) {
+		if len(cmd.Aliases) > 0 {
+			t.Errorf("%s has aliases", cmd.CommandPath())
+		}
+	})
+}
+
+func TestVersionFlag(t *testing.T) {
+	if got, want := ok(t, nil, "--version"), ok(t, nil, "version"); got != want {
+		t.Errorf("--version printed %q, want %q", got, want)
+	}
+}
+
+// newPopulatedNode returns a node with one of everything that a command can list or show.
 func newBusyDesk(t *testing.T) (d *desk, account, conflict string) {
 	t.Helper()
 	d = newDesk(t)
@@ -82,8 +107,8 @@ func newBusyDesk(t *testing.T) (d *desk, account, conflict string) {
 	ok(t, d, "import", "product", csvIn(t, "code,name\nT1,Tea\n"))
 	ok(t, d, "site", "add", "lisbon", "--city", "Lisbon", "--territories", "iberia", "--home", "iberia")
 	ok(t, d, "role", "set", "interns", "account", "--read", "all")
-	ok(t, d, "connector", "add", "erp", "--role", "interns")
-	ok(t, d, "rule", "add", "named", "--entity", "account", "--expression", "name != null")
+	ok(t, d, "user", "service-account", "add", "erp", "--role", "interns")
+	ok(t, d, "schema", "rule", "add", "named", "--entity", "account", "--expression", "name != null")
 	var made cli.WrittenText
 	must(t, json.Unmarshal([]byte(ok(t, d, "record", "create", "account", "name=Acme", "external_id=ACME", "phone=+351 21 000 0000", "-o", "json")), &made))
 	account = made.Record.ID
@@ -91,14 +116,14 @@ func newBusyDesk(t *testing.T) (d *desk, account, conflict string) {
 	ok(t, d, "record", "update", "account", account, "phone=+351 21 111 1111")
 	d.clash(account, seen)
 	var list cli.Listing[api.Attention]
-	must(t, json.Unmarshal([]byte(ok(t, d, "conflict", "list", "-o", "json")), &list))
+	must(t, json.Unmarshal([]byte(ok(t, d, "review", "list", "-o", "json")), &list))
 	if len(list.Items) != 1 {
 		t.Fatalf("%d conflicts, want 1", len(list.Items))
 	}
 	return d, account, list.Items[0].ID
 }
 
-// clash edits the phone at another node whose author saw an older record.
+// createConflict edits the account's phone on another node, based on the older record version seen.
 func (d *desk) clash(account, seen string) {
 	id, err := crm.ParseRecordID(account)
 	must(d.tb, err)
@@ -125,23 +150,23 @@ func readFile(tb testing.TB, name string) []byte {
 	return b
 }
 
-// TestEveryListHasJSON walks the tree: whatever lists, shows or tells a state
-// does so as JSON with a schema_version, and as YAML.
+// TestEveryListHasJSON checks that every command that lists or shows something supports JSON and YAML
+// output with a schema_version.
 func TestEveryListHasJSON(t *testing.T) {
 	d, account, conflict := newBusyDesk(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
-	ok(t, d, "placement", "plan", "../../crm/fleet/planfile/testdata/fleet.yaml", "--save", plan)
+	ok(t, d, "plan", "../../crm/fleet/planfile/testdata/fleet.yaml", "--save", plan)
 	args := map[string][]string{
 		"backup list": {"--from", t.TempDir()},
-		"record list": {"account"}, "duplicate list": {"account"}, "tag list": {"account"}, "record get": {"account", account}, "customer show": {account}, "conflict show": {conflict},
-		"report": {"account", "--group", "name"}, "job show": {"1"}, "search": {"acme"}, "rule show": {"named"}, "role show": {"interns"}, "connector show": {"erp"}, "entity show": {"account"},
-		"placement show": {plan}, "node status": {"1"}, "file list": {"account", account},
+		"record list": {"account"}, "duplicate list": {"account"}, "record tag list": {"account"}, "record get": {"account", account}, "record customer show": {account}, "review show": {conflict},
+		"report": {"account", "--group", "name"}, "job show": {"1"}, "search": {"acme"}, "schema rule show": {"named"}, "role show": {"interns"}, "user service-account show": {"erp"}, "schema entity show": {"account"},
+		"plan show": {plan}, "node status": {"1"}, "file list": {"account", account},
 	}
 	shows := []string{"list", "show", "get", "status", "check", "version", "report", "search", "list-peers"}
 	count := 0
 	walk(tree(), func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "tradepost ")
-		if cmd.HasSubCommands() || !slices.Contains(shows, cmd.Name()) || path == "file get" { // that writes what is in the file
+		if cmd.HasSubCommands() || !slices.Contains(shows, cmd.Name()) || path == "file get" { // file get prints the file's contents
 			return
 		}
 		if slices.Contains(ofRealMasters, path) {
@@ -163,6 +188,6 @@ func TestEveryListHasJSON(t *testing.T) {
 		}
 	})
 	if count < 14 {
-		t.Errorf("only %d commands show something", count)
+		t.Errorf("only %d commands were checked", count)
 	}
 }

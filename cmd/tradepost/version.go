@@ -10,8 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// programVersion names this build: as it was told, or else by the commit that Go
-// found the sources at.
+// buildVersion returns the version set at link time, or else the module version that Go derived from the
+// commit.
 func programVersion() string {
 	if version != "" {
 		return version
@@ -23,10 +23,19 @@ func programVersion() string {
 }
 
 func versionCommand(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "version", Short: "Print the version of this program", Args: cli.Want(), RunE: func(*cobra.Command, []string) error {
-		v := cli.BuildInfo(c)
-		return c.Print(v, func(w io.Writer) {
-			fmt.Fprintf(w, "tradepost %s (protocol %d, %s, %s)\n", v.Version, v.Protocol, v.Go, v.Platform)
-		})
-	}}
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "Print the version",
+		Example: `  tradepost version -o json`,
+		Hidden:  true,
+		Args:    cli.Want(),
+		RunE: func(*cobra.Command, []string) error {
+			v := cli.BuildInfo(c)
+			return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, versionText(v)) })
+		},
+	}
+}
+
+func versionText(v cli.VersionText) string {
+	return fmt.Sprintf("tradepost %s (protocol %d, %s, %s)", v.Version, v.Protocol, v.Go, v.Platform)
 }

@@ -1,4 +1,4 @@
-# Settings of this machine's node. `tradepost config schema` lists all; /usr/share/doc/tradepost/operate.md leads through a deployment.
+# Settings of this machine's node. `tradepost node config schema` lists all; /usr/share/doc/tradepost/operate.md leads through a deployment.
 dir: /var/lib/tradepost
 listen:
   sync: 127.0.0.1:7400  # a master: an address that branches reach, as hq1.example:7400

@@ -22,7 +22,7 @@ func Tells(d *decide.Draft, r *crm.Record) (bool, error) {
 // of an order from its lines, nobody needs a right for. Where the masters refuse what the
 // author's branch has allowed, because it knew older rights, the edit is parked.
 func Judge(d *decide.Draft) error {
-	for _, check := range []func(*decide.Draft) error{checkRights, checkLeases, checkConnectors, checkEmergencies, checkReach} {
+	for _, check := range []func(*decide.Draft) error{checkRights, checkLeases, checkSiteRemoval, checkConnectors, checkEmergencies, checkReach} {
 		if err := check(d); err != nil {
 			return err
 		}

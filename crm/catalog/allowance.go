@@ -11,7 +11,7 @@ func allowance() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("ProductItemId", "Legacy ID"),
 			owner("Allowance owner"),
-			text(18, "site", "Site", required, fixed, limit(120), alias("Location", "Warehouse", "Branch")),
+			text(18, "site", "Site", required, fixed, indexed, limit(120), alias("Location", "Warehouse", "Branch")),
 			link(19, "product", "Product", "product", required, fixed, alias("ProductId", "Product2Id", "ProductCode", "SKU", "Item", "Article")),
 			decimal(20, "granted", "Granted", required, policy(crm.Counter), alias("QuantityOnHand", "On hand", "Quantity")),
 			decimal(21, "returned", "Returned"),

@@ -97,6 +97,7 @@ func (d *decider) admissible(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Inp
 	switch {
 	case f == nil:
 		return reject(crm.CodeUnknownField, fmt.Sprintf("%s.%d", e.Name, in.Field), "no such field in the schema at this time")
+	case f.ID == crm.FieldCreatedAt && d.mayBackdate(op, in.Value):
 	case f.ID < crm.FirstField || f.ReadOnly:
 		return reject(crm.CodeReadOnly, f.Name, "the field is set by the system")
 	case d.isRetired(f.Retired) && !in.Value.IsNull():

@@ -199,6 +199,19 @@ func (h *Host) Crash() {
 	for _, p := range h.packets {
 		p.close()
 	}
+	h.abortConnections(now)
+	h.gate.wake()
+}
+
+// ResetConnections closes the host's connections as [Host.Crash] does, but the host keeps
+// listening and can dial again.
+func (h *Host) ResetConnections() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.abortConnections(time.Now())
+}
+
+func (h *Host) abortConnections(now time.Time) {
 	for _, c := range h.net.circuits {
 		for _, e := range c.ends {
 			if e.host == h {
@@ -206,7 +219,6 @@ func (h *Host) Crash() {
 			}
 		}
 	}
-	h.gate.wake()
 }
 
 // Revive returns a fresh host with the name and site of h, which stays down; it

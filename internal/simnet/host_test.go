@@ -254,3 +254,18 @@ func TestCrash_Busy(t *testing.T) {
 		}
 	})
 }
+
+func TestResetConnections_LeavesHostUp(t *testing.T) {
+	bubble(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connected(t, n)
+		p := n.Host("pune", "p")
+		p.ResetConnections()
+		_, err := server.Read(make([]byte, 1))
+		wantErr(t, err, net.ErrClosed)
+		_, err = client.Read(make([]byte, 1))
+		wantErr(t, err, syscall.ECONNRESET)
+		if _, err := p.Listen("7001"); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -11,28 +11,30 @@ import (
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
-// Env is the outside world of a node. The zero fields mean the real one.
+// Env holds a node's external dependencies. Zero fields select the real clock, network and so on.
 type Env struct {
 	Now          func() time.Time
 	Rand         io.Reader
-	Dial         func(ctx context.Context, addr string) (net.Conn, error) // to other nodes
-	Listen       func(addr string) (net.Listener, error)                  // for other nodes
+	Dial         func(ctx context.Context, addr string) (net.Conn, error) // connects to other nodes
+	Listen       func(addr string) (net.Listener, error)                  // accepts connections from other nodes
 	ListenPacket func(addr string) (net.PacketConn, error)                // for gossip; nil means real UDP and TCP
-	ListenHTTP   func(addr string) (net.Listener, error)                  // for people; nil means real TCP
-	Drain        bool                                                     // on stopping, wait for gossip's last timers: virtual time must not be left with any
-	NoHTTP       bool                                                     // serve no HTTP: a node in virtual time has no real port
-	Wan          *httpapi.Wan                                             // the simulated WAN the node stands in; nil at real nodes
-	Version      string                                                   // of the build, for the metrics
+	ListenHTTP   func(addr string) (net.Listener, error)                  // for the HTTP API; nil means real TCP
+	Drain        bool                                                     // wait for gossip's timers on shutdown; a synctest bubble must end with none pending
+	NoHTTP       bool                                                     // disables HTTP, because a node in virtual time has no real port
+	Wan          *httpapi.Wan                                             // controls the simulated WAN; nil at real nodes
+	Demo         *httpapi.Demo                                            // sign-in links and WAN switch of tradepost dev; nil at real nodes
+	MaxBackoff   time.Duration                                            // longest wait before a replica reconnects; 0: the default of package replica
+	Version      string                                                   // build version, reported in metrics
 	Protocol     uint16                                                   // the newest protocol version to support; 0: syncproto.MaxVersion, which only tests exceed
 	Logger       *slog.Logger
-	Fatal        func(error) // a broken invariant or a stalled disk: ends the process
+	Fatal        func(error) // called on a broken invariant or a stalled disk; must exit the process
 
-	// Restartable returns why the program would not start if it were run anew now. nil: nobody
-	// would do that, so Run never returns ErrRestart.
+	// Restartable returns an error if the binary would fail to start now. If Restartable is nil, nothing
+	// restarts the process, and Run never returns ErrRestart.
 	Restartable func(context.Context) error
 }
 
-// WithDefaults replaces zero fields by the real clock, randomness, network and logger.
+// WithDefaults replaces zero fields with the real clock, randomness, network and logger.
 func (e Env) WithDefaults() Env {
 	if e.Now == nil {
 		e.Now = time.Now

@@ -25,55 +25,54 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/probe"
 )
 
-// Settings are what an admin chooses for a node. A YAML file has the same keys
-// (configs/ has samples); a flag beats the environment, the environment beats
-// the file, the file beats the default.
+// Settings is the configuration of a node. The YAML file uses the same keys (see configs/ for samples). In
+// order of precedence, values come from flags, environment variables, the file and the defaults.
 type Settings struct {
-	Dir         string         `yaml:"dir"`          // the node's directory; default ./tradepost-data
-	Listen      Addresses      `yaml:"listen"`       // where this node listens
-	Advertise   Addresses      `yaml:"advertise"`    // where others reach it; empty: as in Listen
-	Masters     []string       `yaml:"masters"`      // sync addresses of masters and relays to try beside those known from joining
-	Relay       bool           `yaml:"relay"`        // a replica that serves others at its sync address
+	Dir         string         `yaml:"dir"`          // data directory; default ./tradepost-data
+	Listen      Addresses      `yaml:"listen"`       // addresses to listen on
+	Advertise   Addresses      `yaml:"advertise"`    // addresses that other nodes connect to; empty: same as Listen
+	Masters     []string       `yaml:"masters"`      // sync addresses of masters and relays to try, in addition to those learned when joining
+	Relay       bool           `yaml:"relay"`        // makes a replica serve other replicas at its sync address
 	Preset      string         `yaml:"preset"`       // Raft timing of a master: region (default) or wide
 	RaftLog     string         `yaml:"raft_log"`     // Raft log store of a master: wal (default) or bbolt
-	City        string         `yaml:"city"`         // shown beside the node
-	Country     string         `yaml:"country"`      // ISO 3166 code, beside the city
+	City        string         `yaml:"city"`         // location shown with the node
+	Country     string         `yaml:"country"`      // ISO 3166 code of the city's country
 	LogLevel    string         `yaml:"log_level"`    // debug, info (default), warn, error
 	LogFormat   string         `yaml:"log_format"`   // text (default) or json
 	OpenMetrics bool           `yaml:"open_metrics"` // serve /metrics without a token
-	Traces      Traces         `yaml:"traces"`       // where OpenTelemetry traces go
-	WebCert     string         `yaml:"web_cert"`     // PEM file with the certificate of the HTTP port; it and WebKey are read again when they change
-	WebKey      string         `yaml:"web_key"`      // PEM file with its private key
-	WebProxy    bool           `yaml:"web_proxy"`    // serve HTTP without TLS also to other machines, because a proxy in front has it
-	WebProxies  []string       `yaml:"web_proxies"`  // addresses or networks of proxies on other machines, which are believed for whom they ask
-	EgressAllow []string       `yaml:"egress_allow"` // private networks that the node may call for what settings and data name, as 10.2.0.0/16
-	AuditMB     int            `yaml:"audit_mb"`     // what the record of who saw and did what may take, before its oldest entries go; default 4096, 0: all are kept
-	Watch       anomaly.Policy `yaml:"watch"`        // how many different records somebody may see in an hour
-	Load        int            `yaml:"load"`         // records a second that the node looks at for one user, connector or address, over a minute; default 50000, 0: no limit
-	FileMB      int            `yaml:"file_mb"`      // the longest file that people may attach to a record here; default 10
+	Traces      Traces         `yaml:"traces"`       // OpenTelemetry trace export
+	WebCert     string         `yaml:"web_cert"`     // PEM certificate file for HTTPS; it and WebKey are reloaded when they change
+	WebKey      string         `yaml:"web_key"`      // PEM private key file for WebCert
+	WebProxy    bool           `yaml:"web_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
+	WebProxies  []string       `yaml:"web_proxies"`  // addresses or networks of remote proxies that are trusted to report the client address
+	EgressAllow []string       `yaml:"egress_allow"` // private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
+	AuditMB     int            `yaml:"audit_mb"`     // size limit of the audit log, above which the oldest entries are deleted; default 4096, 0: unlimited
+	Watch       anomaly.Policy `yaml:"watch"`        // number of distinct records that a user may read per hour
+	Load        int            `yaml:"load"`         // records scanned per second for one user, service account or address, averaged over a minute; default 50000, 0: unlimited
+	FileMB      int            `yaml:"file_mb"`      // maximum size of an attachment uploaded at this node; default 10
 	Scrub       Scrub          `yaml:"scrub"`        // background verification of the node's files
-	WAN         probe.Settings `yaml:"wan"`          // measuring the lines to other nodes, and where clients are
-	SignIn      SignIn         `yaml:"sign_in"`      // of people
-	Company     Company        `yaml:"company"`      // whom the cluster belongs to
-	WebAddress  string         `yaml:"web_address"`  // as people reach this node in a browser, https://lisbon.example.com; links in letters begin with it
-	Mail        mail.Settings  `yaml:"mail"`         // by which server the node writes to people
+	WAN         probe.Settings `yaml:"wan"`          // WAN probes to other nodes, and client locations
+	SignIn      SignIn         `yaml:"sign_in"`      // user authentication and sessions
+	Company     Company        `yaml:"company"`      // the company that owns the cluster
+	WebAddress  string         `yaml:"web_address"`  // public URL of this node, such as https://lisbon.example.com; used for links in emails
+	Mail        mail.Settings  `yaml:"mail"`         // outgoing mail server
 
-	Backup backup.Settings `yaml:"backup"` // of a master: where to, for whom, how often
+	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
 }
 
-// Scrub says how the node verifies its files in the background. It reads a little
-// at a time and waits while the node is busy.
+// Scrub configures the background verification of the node's files. The scrub reads in small chunks and
+// pauses while the node is busy.
 type Scrub struct {
-	Every       time.Duration `yaml:"every"`         // a round over each file takes so long; default 24h, 0s switches it off
-	MBPerSecond int           `yaml:"mb_per_second"` // at most, of each file; default 4
+	Every       time.Duration `yaml:"every"`         // duration of one full pass over each file; default 24h, 0s disables the scrub
+	MBPerSecond int           `yaml:"mb_per_second"` // maximum read rate per file; default 4
 }
 
-// Addresses are host:port pairs. An empty Gossip switches gossip off.
+// Addresses are host:port pairs. An empty Gossip disables gossip.
 type Addresses struct {
-	Sync   string `yaml:"sync"`   // masters and relays: replicas connect here, at masters joining nodes too
-	Raft   string `yaml:"raft"`   // masters: among each other
-	HTTP   string `yaml:"http"`   // people, programs, Prometheus
-	Gossip string `yaml:"gossip"` // discovery, UDP and TCP
+	Sync   string `yaml:"sync" json:"sync,omitempty"`     // masters and relays: for replicas and, at a master, for joining nodes
+	Raft   string `yaml:"raft" json:"raft,omitempty"`     // masters only: for Raft traffic
+	HTTP   string `yaml:"http" json:"http,omitempty"`     // for the web app, API clients and Prometheus
+	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // discovery, UDP and TCP
 }
 
 // Default returns the settings that apply where no file, environment variable or flag says otherwise.
@@ -86,17 +85,17 @@ func Default() Settings {
 	}
 }
 
-// Invalid returns an error of code invalid for the setting named item.
+// Invalid returns an error with code invalid for the setting named item.
 func Invalid(item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-// LoadFile lays the keys of a YAML file over s. An unknown key, a wrong type or
-// a second document is an error that names the file and line.
+// LoadFile overrides s with the keys of a YAML file. An unknown key, a wrong type or a second document is
+// an error that names the file and line.
 func (s *Settings) LoadFile(path string) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return Invalid(path, "the file cannot be read: %v", err)
+		return Invalid(path, "cannot read the file: %v", err)
 	}
 	d := yaml.NewDecoder(bytes.NewReader(b))
 	d.KnownFields(true)
@@ -104,24 +103,24 @@ func (s *Settings) LoadFile(path string) error {
 		return Invalid(path, "%s", yamlReason(err))
 	}
 	if err := d.Decode(new(Settings)); !errors.Is(err, io.EOF) {
-		return Invalid(path, "the file holds more than one document")
+		return Invalid(path, "the file contains more than one document")
 	}
 	return nil
 }
 
-// unknownKey matches how the decoder complains of a key, which names Go's types.
+// unknownKey matches the decoder's error for an unknown key, which exposes Go type names.
 var unknownKey = regexp.MustCompile(`field (\S+) not found in type \S+`)
 
-// yamlReason says in one line what is wrong, beginning with the line.
+// yamlReason formats a YAML error as one line that starts with the line number.
 func yamlReason(err error) string {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	if e := new(yaml.TypeError); errors.As(err, &e) {
 		text = strings.Join(e.Errors, "; ")
 	}
 	if !strings.HasPrefix(text, "line ") {
-		text = "line 1: " + text // the decoder leaves the first line's number out
+		text = "line 1: " + text // the decoder omits the number for line 1
 	}
-	return unknownKey.ReplaceAllString(text, "there is no setting $1")
+	return unknownKey.ReplaceAllString(text, "unknown setting $1")
 }
 
 // environment lists the variables that LoadEnv reads.
@@ -137,7 +136,7 @@ func (s *Settings) environment() map[string]*string {
 	}
 }
 
-// LoadEnv lays the TRADEPOST_ variables over s.
+// LoadEnv overrides s with the TRADEPOST_ environment variables.
 func (s *Settings) LoadEnv(lookup func(string) (string, bool)) {
 	for name, into := range s.environment() {
 		if v, ok := lookup(name); ok {
@@ -146,10 +145,11 @@ func (s *Settings) LoadEnv(lookup func(string) (string, bool)) {
 	}
 }
 
-// minAuditMB is some segments of the log, of which whole ones are taken away.
+// minAuditMB leaves room for several audit log segments, because only whole segments are deleted.
 const minAuditMB = 64
 
-// Bounds of Load. With less a clerk would have to wait.
+// Limits for the rate limit and the attachment size. A rate limit below minRateLimit would throttle normal
+// interactive use.
 const (
 	minLoad = 5_000
 	maxLoad = 10_000_000
@@ -157,48 +157,48 @@ const (
 	maxFileMB = 100
 )
 
-// Validate checks what does not depend on the node's role.
+// Validate checks the settings that do not depend on the node's role.
 func (s *Settings) Validate() error {
 	if s.Dir == "" {
-		return Invalid("dir", "name a directory for the node's data")
+		return Invalid("dir", "a data directory is required")
 	}
 	if !slices.Contains([]string{"region", "wide"}, s.Preset) {
-		return Invalid("preset", "%q is not region or wide", s.Preset)
+		return Invalid("preset", "must be region or wide, got %q", s.Preset)
 	}
 	if !slices.Contains([]string{"wal", "bbolt", "memory"}, s.RaftLog) {
-		return Invalid("raft_log", "%q is not wal or bbolt", s.RaftLog)
+		return Invalid("raft_log", "must be wal or bbolt, got %q", s.RaftLog)
 	}
 	if !slices.Contains([]string{"debug", "info", "warn", "error"}, s.LogLevel) {
-		return Invalid("log_level", "%q is not debug, info, warn or error", s.LogLevel)
+		return Invalid("log_level", "must be debug, info, warn or error, got %q", s.LogLevel)
 	}
 	if !slices.Contains([]string{"text", "json"}, s.LogFormat) {
-		return Invalid("log_format", "%q is not text or json", s.LogFormat)
+		return Invalid("log_format", "must be text or json, got %q", s.LogFormat)
 	}
 	if err := s.WAN.Validate(); err != nil {
 		return Invalid("wan", "%v", err)
 	}
 	if s.AuditMB < 0 || s.AuditMB > 0 && s.AuditMB < minAuditMB {
-		return Invalid("audit_mb", "%d is not %d or more, or 0 to keep all", s.AuditMB, minAuditMB)
+		return Invalid("audit_mb", "got %d; must be at least %d, or 0 for no limit", s.AuditMB, minAuditMB)
 	}
 	if w := s.Watch; min(w.Records, w.Exports, w.Connectors) < 0 {
-		return Invalid("watch", "a quota is a number of records an hour, or 0 for no watch")
+		return Invalid("watch", "a quota must be a positive number of records per hour, or 0 to disable it")
 	}
 	if s.Load < 0 || s.Load > 0 && s.Load < minLoad || s.Load > maxLoad {
-		return Invalid("load", "%d is not from %d to %d records a second, or 0 for no limit", s.Load, minLoad, maxLoad)
+		return Invalid("load", "got %d; must be between %d and %d records per second, or 0 for no limit", s.Load, minLoad, maxLoad)
 	}
 	if s.FileMB < 1 || s.FileMB > maxFileMB {
-		return Invalid("file_mb", "%d is not from 1 to %d: every node that holds the record keeps the file, and a slow line carries 1 MB in a minute", s.FileMB, maxFileMB)
+		return Invalid("file_mb", "got %d; must be between 1 and %d, because attachments replicate to every node that holds the record and a slow link transfers 1 MB per minute", s.FileMB, maxFileMB)
 	}
 	if s.Scrub.Every < 0 || s.Scrub.Every > 0 && s.Scrub.Every < time.Minute {
-		return Invalid("scrub.every", "%v is not 1m or more, or 0s for no scrub", s.Scrub.Every)
+		return Invalid("scrub.every", "got %v; must be at least 1m, or 0s to disable the scrub", s.Scrub.Every)
 	}
 	if s.Scrub.Every > 0 && s.Scrub.MBPerSecond < 1 {
-		return Invalid("scrub.mb_per_second", "%d is not 1 or more", s.Scrub.MBPerSecond)
+		return Invalid("scrub.mb_per_second", "must be at least 1, got %d", s.Scrub.MBPerSecond)
 	}
 	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "web_proxies": s.WebProxies} {
 		for _, text := range list {
 			if _, err := access.ParseRange(text); err != nil {
-				return Invalid(item, "%q is no address, and no network such as 10.2.0.0/16", text)
+				return Invalid(item, "%q is not an IP address or a network such as 10.2.0.0/16", text)
 			}
 		}
 	}
@@ -210,23 +210,23 @@ func (s *Settings) Validate() error {
 	return nil
 }
 
-// validateWeb refuses to send people's tokens and customers' data over a network in clear.
+// validateWeb rejects settings that would send tokens and customer data over a network without TLS.
 func (s *Settings) validateWeb() error {
 	if (s.WebCert == "") != (s.WebKey == "") {
-		return Invalid("web_cert", "web_cert and web_key go together: name both files, or none")
+		return Invalid("web_cert", "web_cert and web_key must be set together")
 	}
 	host, _, _ := net.SplitHostPort(s.Listen.HTTP)
 	ip, err := netip.ParseAddr(host)
 	if s.WebCert != "" || s.WebProxy || host == "localhost" || err == nil && ip.IsLoopback() {
 		return nil
 	}
-	return Invalid("listen.http", "%s can be reached from other machines, and what is served there is read by anybody on the way: name a certificate with --web-cert and --web-key, "+
-		"say --web-proxy if a proxy in front has TLS, or listen at 127.0.0.1", s.Listen.HTTP)
+	return Invalid("listen.http", "%s is reachable from other machines but has no TLS: set a certificate with --web-cert and --web-key, "+
+		"pass --web-proxy if a reverse proxy terminates TLS, or listen on 127.0.0.1", s.Listen.HTTP)
 }
 
 func (s *Settings) validateAddresses() error {
 	if s.Listen.HTTP == "" {
-		return Invalid("listen.http", "every node serves HTTP: give an address such as 127.0.0.1:8400")
+		return Invalid("listen.http", "an HTTP address is required, such as 127.0.0.1:8400")
 	}
 	for name, a := range map[string]string{
 		"listen.sync": s.Listen.Sync, "listen.raft": s.Listen.Raft, "listen.http": s.Listen.HTTP, "listen.gossip": s.Listen.Gossip,
@@ -240,13 +240,13 @@ func (s *Settings) validateAddresses() error {
 			return Invalid(name, "%q is not host:port: %v", a, err)
 		}
 		if _, err := net.LookupPort("tcp", port); err != nil {
-			return Invalid(name, "%q has no port from 0 to 65535", a)
+			return Invalid(name, "%q has an invalid port: use 0 to 65535", a)
 		}
 	}
 	return nil
 }
 
-// Advertised returns the address others use, given what is listened on.
+// Advertised returns advertise, or listen if advertise is empty.
 func Advertised(advertise, listen string) string {
 	if advertise != "" {
 		return advertise
@@ -254,19 +254,20 @@ func Advertised(advertise, listen string) string {
 	return listen
 }
 
-// Prefixes returns networks that were validated.
+// Prefixes parses networks that Settings.Validate has accepted. It panics on an invalid one.
 func Prefixes(texts []string) (out []netip.Prefix) {
 	for _, text := range texts {
 		p, err := access.ParseRange(text)
 		if err != nil {
-			panic("network " + text + " was validated") // by Settings.Validate
+			panic("config: invalid network " + text + " passed validation") // unreachable after Settings.Validate
 		}
 		out = append(out, p)
 	}
 	return out
 }
 
-// DataPath is the path of what is not about the node itself, but about those whom it serves.
+// DataPath joins parts to the directory for customer data, which disk encryption covers. Use Path for the
+// node's own files.
 func (s *Settings) DataPath(parts ...string) string {
 	return filepath.Join(append([]string{fscrypt.Within(s.Dir)}, parts...)...)
 }

@@ -30,10 +30,10 @@ func TestSettings_Samples(t *testing.T) {
 
 func TestSettings_BadInput(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"UnknownKey":   {"dirr: x\n", "line 1: there is no setting dirr"},
+		"UnknownKey":   {"dirr: x\n", "line 1: unknown setting dirr"},
 		"WrongType":    {"dir: x\nlisten: 7\n", "line 2"},
 		"Tabs":         {"dir:\tx\n\tb: 2\n", "line 2"},
-		"NestedKey":    {"dir: x\nlisten:\n  synk: a:1\n", "line 3: there is no setting synk"},
+		"NestedKey":    {"dir: x\nlisten:\n  synk: a:1\n", "line 3: unknown setting synk"},
 		"Syntax":       {"listen: {sync: [}\n", "line 1: did not find"},
 		"TwoDocuments": {"dir: x\n---\ndir: y\n", "more than one document"},
 	} {

@@ -14,11 +14,12 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// IdentityFiles, with node.json, make a directory that of a master whom the branches trust. The keys
-// of sealed fields are not among them: an erasure destroys keys, and could not in old backups.
+// IdentityFiles are the files that, together with node.json, identify a master to the branches. The field
+// encryption keys are excluded: an erasure destroys keys, and it could not destroy copies in old backups.
 var IdentityFiles = []string{"ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token", ErasedFile}
 
-// CopyIdentity keeps a list of erased persons that is there already: it is the newer one.
+// CopyIdentity copies node.json and IdentityFiles between data directories. It does not overwrite an
+// existing ErasedFile, which is newer than the saved one.
 func CopyIdentity(from, to string) error {
 	id, err := ReadIdentity(from)
 	if err != nil {
@@ -36,7 +37,7 @@ func CopyIdentity(from, to string) error {
 			return err
 		}
 	}
-	id.Bootstrap = false // else the copy would begin an empty cluster
+	id.Bootstrap = false // otherwise the copy would bootstrap an empty cluster
 	return WriteIdentity(to, id)
 }
 
@@ -50,33 +51,34 @@ type Identity struct {
 	Role      auth.Role  `json:"role"`
 	Site      string     `json:"site"`
 	Node      crm.NodeID `json:"node"`
-	Masters   []string   `json:"masters"`              // sync addresses known when it joined
-	RaftPeers []string   `json:"raft_peers,omitempty"` // of a master: the others' Raft addresses when it joined
-	Bootstrap bool       `json:"bootstrap,omitempty"`  // the first master, which starts the cluster
-	City      string     `json:"city,omitempty"`       // given when it was made; it counts while the settings name none
-	Country   string     `json:"country,omitempty"`    // of that city
+	Masters   []string   `json:"masters"`              // sync addresses known at join time
+	RaftPeers []string   `json:"raft_peers,omitempty"` // masters only: the other masters' Raft addresses at join time
+	Bootstrap bool       `json:"bootstrap,omitempty"`  // set on the first master until it has bootstrapped the cluster
+	City      string     `json:"city,omitempty"`       // from init or join; used if the settings have no city
+	Country   string     `json:"country,omitempty"`    // country of City
+	Network   Network    `json:"network,omitzero"`     // defaults for the node's addresses
 }
 
-// Errorf returns an error of code invalid about the file or directory named item.
+// Errorf returns an error with code invalid about the file or directory named item.
 func Errorf(op, item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-// Exists reports whether a node has been made in dir, or may have been: it cannot be looked into.
+// Exists reports whether dir contains a node. It also returns true if dir cannot be read.
 func Exists(dir string) bool { return !Missing(filepath.Join(dir, "node.json")) }
 
-// Prepare makes the directory and refuses one that holds a node already.
+// Prepare creates the data directory. It fails if the directory already contains a node.
 func Prepare(op, dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
-		return Errorf(op, dir, "the directory holds a node already; run it with `tradepost serve --dir %s`, or choose another directory", dir)
+		return Errorf(op, dir, "the directory already contains a node; start it with `tradepost serve --dir %s`, or choose another directory", dir)
 	}
 	if err := MakeDir(dir); err != nil {
-		return Errorf(op, dir, "the directory cannot be made: %v", err)
+		return Errorf(op, dir, "cannot create the directory: %v", err)
 	}
 	return nil
 }
 
-// MakeDir makes a directory and those above it, each with a durable name.
+// MakeDir creates dir and any missing parents, and fsyncs the new directory entries.
 func MakeDir(dir string) error {
 	var parents []string
 	for d := filepath.Clean(dir); ; d = filepath.Dir(d) {
@@ -96,8 +98,8 @@ func MakeDir(dir string) error {
 	return nil
 }
 
-// WriteIdentity writes node.json last and durably: its presence says that all
-// the rest is there.
+// WriteIdentity writes node.json durably. Call it last: the file's presence marks the directory as
+// complete.
 func WriteIdentity(dir string, id Identity) error {
 	id.Format = identityFormat
 	b, err := json.MarshalIndent(id, "", "  ")
@@ -113,7 +115,7 @@ func ReadIdentity(dir string) (Identity, error) {
 	path := filepath.Join(dir, "node.json")
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Identity{}, Errorf(op, dir, "no node lives here; make one with `tradepost init` (first master) or `tradepost join`; after a loss put back the saved identity first (docs/restore.md)")
+		return Identity{}, Errorf(op, dir, "no node in this directory; create one with `tradepost init` (first master) or `tradepost join`; to recover a lost node, restore its identity files first (docs/restore.md)")
 	}
 	if err != nil {
 		return Identity{}, Errorf(op, path, "%v", err)
@@ -122,12 +124,12 @@ func ReadIdentity(dir string) (Identity, error) {
 	err = json.Unmarshal(b, &id)
 	switch {
 	case err == nil && id.Format > identityFormat:
-		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: path, Message: fmt.Sprintf("format %d was written by a newer tradepost; upgrade this one", id.Format)}
+		return Identity{}, &crm.Error{Code: crm.CodeFormat, Op: op, Item: path, Message: fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", id.Format)}
 	case err == nil:
 		err = id.validate()
 	}
 	if err != nil {
-		return Identity{}, &crm.Error{Code: crm.CodeCorrupt, Op: op, Item: path, Message: fmt.Sprintf("the file is damaged (%v); put back the saved copy", err)}
+		return Identity{}, &crm.Error{Code: crm.CodeCorrupt, Op: op, Item: path, Message: fmt.Sprintf("the file is corrupt (%v); restore it from your saved copy", err)}
 	}
 	return id, nil
 }
@@ -144,17 +146,16 @@ func (id Identity) validate() error {
 	return nil
 }
 
-// CheckCertificate says that a certificate is this node's.
+// CheckCertificate returns an error unless the certificate belongs to this node.
 func (id Identity) CheckCertificate(cert auth.Identity) error {
 	want := auth.Identity{Cluster: id.Cluster, Role: id.Role, Site: id.Site, Node: uint32(id.Node)}
 	if cert == want {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: fmt.Sprintf("the certificate is of %s, node.json of %s: files of two nodes lie in this directory; put back the saved identity of one", cert, want)}
+	return &crm.Error{Code: crm.CodeInvalid, Op: "open node", Item: "node.crt", Message: fmt.Sprintf("the certificate is for %s, but node.json is for %s: the directory mixes files of two nodes; restore the saved identity files of one node", cert, want)}
 }
 
-// NewAdminToken makes the first bearer token of a node and leaves it in
-// admin.token for the CLI on this machine.
+// NewAdminToken creates a node's first bearer token and writes it to admin.token for the local CLI.
 func NewAdminToken(dir string, env config.Env) (string, error) {
 	token, err := auth.NewBearer(env.Rand)
 	if err != nil {

@@ -14,30 +14,33 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
 // headOffice is the site of the masters.
 const headOffice = "head-office"
 
-// A Cluster is masters and replicas in this process.
+// A Cluster is a set of masters and replicas that run in this process.
 type Cluster struct {
 	opts    Options
-	env     config.Env // what the nodes have in common
+	env     config.Env // shared by all nodes
 	net     *simnet.Network
 	dir     string
-	madeDir bool           // dir is to be removed at the end
-	running sync.WaitGroup // the nodes' Run
-	failed  chan error     // capacity 1: the first node that ended by itself
+	madeDir bool           // Close removes dir
+	running sync.WaitGroup // tracks each node's Run goroutine
+	failed  chan error     // capacity 1: the error of the first node that stopped unexpectedly
 
-	mu      sync.Mutex // protects the rest
+	signInKeys map[sample.User]string // secrets of the sign-in links; nil without Options.SignInLinks
+
+	mu      sync.Mutex // guards the fields below
 	members []*Member  // masters first, in the order they joined
-	retired int        // members that a plan has removed
+	retired int        // number of members that rollouts have removed
 }
 
-// New makes the directories of a new cluster, starts the nodes and waits until
-// every branch holds its records. The nodes run until Close; ctx bounds New
-// only. Time, dialling and listening of env are replaced. If New fails, nothing
-// runs and a temporary directory is gone.
+// New creates the data directories of a new cluster, starts the nodes and waits until every branch has its
+// records. The nodes run until Close; ctx applies only to New. The dial and listen functions of env are
+// replaced with those of the simulated WAN. If New fails, it stops all nodes and removes the temporary
+// directory.
 func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -55,25 +58,30 @@ func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 		opts: o, env: env, failed: make(chan error, 1),
 		net: simnet.New(simnet.Config{Matrix: m, Seed: o.Seed, Bandwidth: o.Bandwidth, Loss: o.Loss}),
 	}
+	if o.SignInLinks {
+		if c.signInKeys, err = newSignInKeys(c.random()); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+	}
 	if err := c.found(ctx, p); err != nil {
 		return nil, errors.Join(fmt.Errorf("start dev cluster: %w", err), c.Close())
 	}
 	return c, nil
 }
 
-// prepareDir chooses the directory that holds the nodes' ones.
+// prepareDir creates the parent of the nodes' data directories.
 func (c *Cluster) prepareDir() (err error) {
 	c.dir = c.opts.Dir
 	if c.dir == "" {
 		c.madeDir = !c.opts.Keep
-		c.dir, err = os.MkdirTemp("", "tradepost-dev-")
+		c.dir, err = os.MkdirTemp("", tempDirPrefix)
 		return err
 	}
 	return os.MkdirAll(c.dir, 0o700)
 }
 
-// Close stops every node and returns when all their goroutines have ended. It
-// removes the directory if it was a temporary one and is not to be kept.
+// Close stops every node and waits for its goroutines. It removes a temporary directory unless
+// Options.Keep is set.
 func (c *Cluster) Close() error {
 	members := c.Members()
 	errs := make([]error, len(members))
@@ -90,7 +98,8 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// Run waits until ctx ends, which is no error, or a node stops by itself.
+// Run blocks until ctx is done, and returns nil, or until a node stops unexpectedly, and returns its
+// error.
 func (c *Cluster) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -100,7 +109,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	}
 }
 
-// fail ends Run.
+// fail makes Run return err, unless a failure is already recorded.
 func (c *Cluster) fail(err error) {
 	select {
 	case c.failed <- err:
@@ -108,28 +117,28 @@ func (c *Cluster) fail(err error) {
 	}
 }
 
-// Network returns the WAN.
+// Network returns the simulated WAN.
 func (c *Cluster) Network() *simnet.Network { return c.net }
 
-// Members returns the nodes, masters first, up or down.
+// Members returns all nodes, including stopped ones, masters first.
 func (c *Cluster) Members() []*Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.members)
 }
 
-// Masters returns the masters, up or down.
+// Masters returns all masters, including stopped ones.
 func (c *Cluster) Masters() []*Member { return c.of(auth.RoleMaster) }
 
-// Branches returns the replicas, up or down.
+// Branches returns all replicas, including stopped ones.
 func (c *Cluster) Branches() []*Member { return c.of(auth.RoleReplica) }
 
 func (c *Cluster) of(role auth.Role) []*Member {
 	return slices.DeleteFunc(c.Members(), func(m *Member) bool { return m.Role != role })
 }
 
-// Member returns the node of that name: "m1" for the first master, the site's
-// name for a branch.
+// Member returns the node with the given name. Masters are named "m1", "m2" and so on; a branch is named
+// after its site.
 func (c *Cluster) Member(name string) (*Member, error) {
 	for _, m := range c.Members() {
 		if m.Name == name {
@@ -139,7 +148,7 @@ func (c *Cluster) Member(name string) (*Member, error) {
 	return nil, &crm.Error{Code: crm.CodeNotFound, Op: "find node", Item: name, Message: "no such node in this cluster"}
 }
 
-// add enters a node that does not run yet.
+// add registers a node without starting it.
 func (c *Cluster) add(name string, role auth.Role, site string, place wan.Site) *Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,13 +159,13 @@ func (c *Cluster) add(name string, role auth.Role, site string, place wan.Site) 
 	return m
 }
 
-// settings returns what an admin would have chosen for the n-th node.
+// settings returns the settings of m, the n-th node of the cluster.
 func (c *Cluster) settings(m *Member, n int) config.Settings {
 	s := config.Default()
 	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Place.City, m.Place.Country
 	s.Listen = config.Addresses{HTTP: m.Name + wanHTTP}
 	s.WAN.Every = c.opts.ProbeEvery
-	s.WebProxy = c.opts.Virtual // other machines are in this process
+	s.WebProxy = c.opts.Virtual // no TLS is needed: all clients are in this process
 	if !c.opts.Virtual {
 		s.Listen.Gossip = m.Name + ":7946"
 		s.Listen.HTTP = "127.0.0.1:0"
@@ -165,19 +174,22 @@ func (c *Cluster) settings(m *Member, n int) config.Settings {
 		}
 	}
 	s.Listen.Sync, s.Listen.Raft = m.Name+wanSync, m.Name+":7401"
+	if c.opts.SignInLinks {
+		s.SignIn.Idle = s.SignIn.Most // demo users have no password to sign in again with
+	}
 	if c.opts.Configure != nil {
 		c.opts.Configure(&s)
 	}
 	return s
 }
 
-// wanSync is the port on the simulated WAN where masters and relays serve.
+// wanSync is the sync port of masters and relays on the simulated WAN.
 const wanSync = ":7400"
 
 // wanHTTP is the port of every node's HTTP API on the simulated WAN.
 const wanHTTP = ":8400"
 
-// Failure returns why a node stopped by itself, nil if none did.
+// Failure returns the error of the first node that stopped unexpectedly, or nil.
 func (c *Cluster) Failure() error {
 	select {
 	case err := <-c.failed:

@@ -11,10 +11,9 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
-// A Desk is a computer in a city from which people use the nodes' HTTP API. It
-// reaches the node of its own city as every program on this machine does, and all
-// others over the simulated WAN, so that what a request costs includes the
-// distance. In virtual time there is only the WAN, with its 0.3 ms within a city.
+// A Workstation is a simulated client machine in a city. It reaches the HTTP API of the node in its own
+// city over loopback, and all other nodes over the simulated WAN, so request latency includes the
+// distance. In virtual time all requests use the WAN, which has a round trip of 0.3 ms within a city.
 type Desk struct {
 	c    *Cluster
 	at   wan.Site
@@ -22,7 +21,7 @@ type Desk struct {
 	http *http.Client
 }
 
-// Desk returns a new desk in m's city. The caller closes it.
+// NewWorkstation returns a workstation in m's city. The caller must close it.
 func (c *Cluster) Desk(m *Member) *Desk { return c.deskAt(m.Place, m.Name+"-desk") }
 
 func (c *Cluster) deskAt(place wan.Site, name string) *Desk {
@@ -31,10 +30,10 @@ func (c *Cluster) deskAt(place wan.Site, name string) *Desk {
 	return d
 }
 
-// Close closes idle connections; none may be in use.
+// Close closes idle connections. No request may be in flight.
 func (d *Desk) Close() { d.http.CloseIdleConnections() }
 
-// To returns a client of m's API with its first token.
+// Client returns a client for m's API that uses the node's admin token.
 func (d *Desk) To(m *Member) (*client.Client, error) {
 	n, err := m.Node()
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// Run is `tradepost dev`: it starts a cluster, writes to w where its nodes are
-// and what to try, and keeps it running until ctx ends, which is no error. With
-// Options.Story it tells the story instead and ends with it. Several goroutines write to w.
+// Run implements `tradepost dev`. It starts a cluster, writes the node addresses and suggested commands to
+// w, and runs until ctx is done, which is not an error. With Options.Story it runs [Story] instead and
+// then returns. w must be safe for concurrent use.
 func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error) {
 	o = o.withDefaults()
 	fmt.Fprintf(w, "Starting %d masters and %d branches with %d accounts …\n", o.Masters, o.Sites, o.Accounts)
@@ -22,7 +22,7 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 	if o.Progress == nil && o.Accounts >= 1000 {
 		o.Progress = func(n int) {
 			if n%(o.Accounts/5) == 0 {
-				fmt.Fprintf(w, "  %d accounts decided after %s\n", n, ms(time.Since(start)))
+				fmt.Fprintf(w, "  %d accounts loaded after %s\n", n, ms(time.Since(start)))
 			}
 		}
 	}
@@ -34,7 +34,7 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	fmt.Fprintf(w, "Ready after %s, in %s\n\n", ms(time.Since(start)), c.dir)
+	fmt.Fprintf(w, "Ready after %s. Data directory: %s\n\n", ms(time.Since(start)), c.dir)
 	if err := c.introduce(ctx, w); err != nil {
 		return err
 	}
@@ -45,16 +45,25 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 	return c.host(ctx, w)
 }
 
-// clientPause is how long a client of Run rests between two accounts.
+// clientPause is how long a simulated client waits before it creates the next account.
 const clientPause = 500 * time.Millisecond
 
-// host runs the cluster with its clients, and lets plans change it.
-func (c *Cluster) host(ctx context.Context, w io.Writer) error {
+// serve runs the simulated clients and provisions nodes for rollouts until ctx is done or a node fails.
+func (c *Cluster) host(ctx context.Context, w io.Writer) (err error) {
 	load, err := c.NewLoad(ctx, c.opts.Clients)
 	if err != nil {
 		return err
 	}
-	c.suggest(w)
+	var registered registration
+	if c.opts.ContextsFile != "" {
+		if registered, err = register(c.opts.ContextsFile, c.nodeContexts(), c.Branches()[0].Name); err != nil {
+			// The demo works without contexts: the banner then shows the variables to set.
+			fmt.Fprintf(w, "\nCannot add the nodes as CLI contexts: %v\n", errors.Join(err, registered.remove()))
+			registered = registration{}
+		}
+		defer func() { err = errors.Join(err, registered.remove()) }()
+	}
+	c.writeBanner(w, registered)
 	ctx, cancel := context.WithCancel(ctx)
 	var helping sync.WaitGroup
 	defer helping.Wait()
@@ -67,7 +76,7 @@ func (c *Cluster) host(ctx context.Context, w io.Writer) error {
 	return c.Run(ctx)
 }
 
-// introduce writes one line a node.
+// writeNodeTable writes a table with one row per node.
 func (c *Cluster) introduce(ctx context.Context, w io.Writer) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
@@ -82,32 +91,8 @@ func (c *Cluster) introduce(ctx context.Context, w io.Writer) error {
 		rtt := c.net.Matrix().RTT(m.Place.Name, leader.Place.Name)
 		fmt.Fprintf(w, "%-16s %-8s %-16s %10s  %-28s %s\n", m.Name, m.Role, m.Place.City, ms(rtt), "http://"+n.HTTPAddr(), m.tokenFile())
 	}
-	fmt.Fprintf(w, "RTT is the round trip to the leading master, %s.\n", leader.Name)
+	fmt.Fprintf(w, "RTT is the round-trip time to the leader, %s.\n", leader.Name)
 	return nil
 }
 
 func (m *Member) tokenFile() string { return filepath.Join(m.Dir(), "admin.token") }
-
-// suggest writes a few commands to try at the first branch.
-func (c *Cluster) suggest(w io.Writer) {
-	b := c.Branches()[0]
-	n, err := b.Node()
-	if err != nil {
-		return
-	}
-	fmt.Fprintf(w, `
-In another terminal, as %[1]s:
-
-  export TRADEPOST_ADDR=http://%[2]s
-  export TRADEPOST_TOKEN_FILE=%[3]s
-  tradepost record list account --sort name --limit 10
-  tradepost report order --group status --measure count
-  tradepost wan matrix
-  tradepost wan cut %[1]s        # the branch goes on without head office
-  tradepost record create account name="Corner Shop"
-  tradepost outbox list
-  tradepost wan heal %[1]s
-
-Stop with Ctrl-C.
-`, b.Name, n.HTTPAddr(), b.tokenFile())
-}

@@ -23,9 +23,9 @@ func TestOptions_Refused(t *testing.T) {
 		item string
 	}{
 		"no branches":          {Options{Sites: -1}, "sites"},
-		"cities and sites":     {Options{Sites: 2, Cities: []string{"Tokyo"}}, "cities"},
+		"city count mismatch":  {Options{Sites: 2, Cities: []string{"Tokyo"}}, "cities"},
 		"unknown city":         {Options{Cities: []string{"Atlantis"}}, "cities"},
-		"city twice":           {Options{Cities: []string{"Tokyo", "tokyo"}}, "cities"},
+		"duplicate city":       {Options{Cities: []string{"Tokyo", "tokyo"}}, "cities"},
 		"a master's city":      {Options{Cities: []string{"Amsterdam"}}, "cities"},
 		"too few cities":       {Options{Matrix: tiny, Sites: 2}, "sites"},
 		"too many masters":     {Options{Masters: 9}, "masters"},
@@ -33,14 +33,14 @@ func TestOptions_Refused(t *testing.T) {
 		"ports":                {Options{HTTPPort: 65533}, "http-port"},
 		"loss":                 {Options{Loss: 1}, "loss"},
 		"bandwidth":            {Options{Bandwidth: -1}, "bandwidth"},
-		"no such table":        {Options{WAN: filepath.Join(t.TempDir(), "none.csv")}, "wan"},
+		"missing WAN file":     {Options{WAN: filepath.Join(t.TempDir(), "none.csv")}, "wan"},
 		"story needs branches": {Options{Sites: 2, Story: true}, "sites"},
 		"story needs masters":  {Options{Masters: 1, Story: true}, "masters"},
 	} {
 		_, err := New(t.Context(), c.o, config.Env{})
 		e, ok := err.(*crm.Error)
 		if !ok || e.Code != crm.CodeInvalid || e.Item != c.item {
-			t.Errorf("%s: error %v, want invalid and %s", name, err, c.item)
+			t.Errorf("%s: got error %v, want code invalid for %s", name, err, c.item)
 		}
 	}
 }
@@ -53,9 +53,9 @@ func TestSiteName(t *testing.T) {
 	}
 }
 
-// A script is a writer that calls then once it has seen the text.
+// A triggerWriter records its output and calls onMatch once, as soon as the output contains trigger.
 type script struct {
-	mu   sync.Mutex // protects text
+	mu   sync.Mutex // guards text
 	text strings.Builder
 	wait string
 	then func(text string)
@@ -72,7 +72,7 @@ func (s *script) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// The nodes that Run introduces answer on this machine, and end with it.
+// The nodes that Run lists are reachable over loopback, and stop when Run returns.
 func TestRun_RealTime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("has a wall-clock limit")
@@ -96,7 +96,7 @@ func TestRun_RealTime(t *testing.T) {
 			}
 			resp.Body.Close()
 			if resp.StatusCode != http.StatusOK {
-				t.Errorf("%s/readyz answers %s", addr, resp.Status)
+				t.Errorf("%s/readyz returned %s, want 200", addr, resp.Status)
 			}
 		}
 	}}
@@ -105,15 +105,15 @@ func TestRun_RealTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(addrs) != 4 {
-		t.Errorf("%d nodes were introduced in\n%s", len(addrs), out.text.String())
+		t.Errorf("got %d nodes, want 4; output:\n%s", len(addrs), out.text.String())
 	}
 	for _, addr := range addrs {
 		if resp, err := http.Get(addr + "/livez"); err == nil {
 			resp.Body.Close()
-			t.Errorf("%s still answers", addr)
+			t.Errorf("%s still responds after Run returned", addr)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(dir, "tokyo", "node.json")); err != nil {
-		t.Errorf("the directory that was given is kept: %v", err)
+		t.Errorf("Options.Dir was not kept: %v", err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/httpapi"
 )
 
-// Cut cuts the node's city off from all others.
+// Cut disconnects the named node's city from all other cities.
 func (c *Cluster) Cut(name string) error {
 	m, err := c.Member(name)
 	if err != nil {
@@ -21,7 +21,7 @@ func (c *Cluster) Cut(name string) error {
 	return c.net.Isolate(m.Place.Name)
 }
 
-// Heal restores every line of the node's city; "" restores every line there is.
+// Heal restores all links of the named node's city. An empty name restores every link of the WAN.
 func (c *Cluster) Heal(name string) error {
 	if name == "" {
 		c.net.HealAll()
@@ -47,7 +47,7 @@ func (c *Cluster) Between(a, b string, fault func(a, b string) error) error {
 	return fault(from.Place.Name, to.Place.Name)
 }
 
-// wan gives the nodes' HTTP API power over the WAN.
+// wan returns the hooks through which the HTTP API controls the simulated WAN.
 func (c *Cluster) wan() *httpapi.Wan {
 	return &httpapi.Wan{
 		Links: func(context.Context) ([]api.SimulatedLink, error) { return c.links(), nil },
@@ -66,7 +66,7 @@ func (c *Cluster) links() []api.SimulatedLink {
 
 func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// leader returns the master that leads now, nil if none does.
+// leader returns the current leader, or nil if there is none.
 func (c *Cluster) leader() *Member {
 	for _, m := range c.Masters() {
 		if n, err := m.Node(); err == nil && n.Master().Status().Leads {
@@ -76,9 +76,9 @@ func (c *Cluster) leader() *Member {
 	return nil
 }
 
-// Leader waits until a master leads and returns it.
+// Leader waits until there is a leader and returns it.
 func (c *Cluster) Leader(ctx context.Context) (leader *Member, err error) {
-	err = c.await(ctx, "a master to lead", func() error {
+	err = c.await(ctx, "a leader", func() error {
 		if leader = c.leader(); leader == nil {
 			return errNoLeader
 		}
@@ -87,7 +87,7 @@ func (c *Cluster) Leader(ctx context.Context) (leader *Member, err error) {
 	return leader, err
 }
 
-// KillLeader kills the master that leads and returns it.
+// KillLeader crashes the current leader and returns it.
 func (c *Cluster) KillLeader(ctx context.Context) (*Member, error) {
 	m, err := c.Leader(ctx)
 	if err != nil {
@@ -110,11 +110,11 @@ func (c *Cluster) random() io.Reader {
 	return c.env.Rand
 }
 
-// pollEvery is how often await looks.
+// pollInterval is how often await checks its condition.
 const pollEvery = 20 * time.Millisecond
 
-// await looks until done returns nil, and says what it waited for and why in
-// vain if ctx ends first.
+// await polls until done returns nil or a node fails. If ctx ends first, it returns a timeout error that
+// includes what and the last error from done.
 func (c *Cluster) await(ctx context.Context, what string, done func() error) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -15,22 +14,17 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 	"github.com/tradepost-crm/tradepost/master"
 	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
-// KeyAccounts is the territory that every branch holds besides its own, which
-// has the code of its site.
+// KeyAccounts is the territory that all branches hold. Each branch also holds its own territory, whose
+// code is the name of its site.
 const KeyAccounts = "key-accounts"
 
-// actor is who founds the cluster.
+// actor is the author of the edits that set up the cluster.
 const actor = "dev"
 
-// seeders is how many sample requests are under way at once. The masters decide
-// them in batches, so the time goes by round trips between masters, not requests.
-const seeders = 64
-
-// found makes the masters, the sites and the data, and only then the branches,
-// which get it all as a bootstrap.
+// bootstrap creates the masters, the sites and the sample data. It starts the branches last, so that they
+// receive all records in their initial sync.
 func (c *Cluster) found(ctx context.Context, p plan) error {
 	if err := c.prepareDir(); err != nil {
 		return err
@@ -42,7 +36,11 @@ func (c *Cluster) found(ctx context.Context, p plan) error {
 		return err
 	}
 	if err := c.seed(ctx, p.branches); err != nil {
-		return fmt.Errorf("sample data: %w", err)
+		return fmt.Errorf("load sample data: %w", err)
+	}
+	// The leader promotes the other masters one step a second, which overlaps with loading the data.
+	if err := c.await(ctx, "the masters to become voters", func() error { return c.voting(ctx, len(p.masters)) }); err != nil {
+		return err
 	}
 	if err := c.foundBranches(ctx, p.branches); err != nil {
 		return err
@@ -66,10 +64,10 @@ func (c *Cluster) foundMasters(ctx context.Context, places []wan.Site) error {
 			return err
 		}
 	}
-	return c.await(ctx, "the masters to vote", func() error { return c.voting(ctx, len(places)) })
+	return nil
 }
 
-// voting returns nil once so many masters vote.
+// checkVoters returns an error unless exactly want masters are voters.
 func (c *Cluster) voting(ctx context.Context, want int) error {
 	leader := c.leader()
 	if leader == nil {
@@ -82,12 +80,12 @@ func (c *Cluster) voting(ctx context.Context, want int) error {
 	peers, err := n.Master().ListPeers(ctx)
 	voters := len(slices.DeleteFunc(peers, func(p master.Peer) bool { return p.Suffrage != "voter" }))
 	if err == nil && voters != want {
-		err = fmt.Errorf("%d of %d masters vote", voters, want)
+		err = fmt.Errorf("%d of %d masters are voters", voters, want)
 	}
 	return err
 }
 
-// admit makes m's directory with a token of the leader and starts it.
+// enroll creates m's data directory with a join token from the leader, and starts the node.
 func (c *Cluster) admit(ctx context.Context, m *Member) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
@@ -115,7 +113,7 @@ func (c *Cluster) admit(ctx context.Context, m *Member) error {
 	return m.Start()
 }
 
-// join admits m and waits until it can serve.
+// join enrolls m and waits until it is ready.
 func (c *Cluster) join(ctx context.Context, m *Member) error {
 	if err := c.admit(ctx, m); err != nil {
 		return err
@@ -123,7 +121,7 @@ func (c *Cluster) join(ctx context.Context, m *Member) error {
 	return c.launch(ctx, m)
 }
 
-// launch starts m, unless it is up, and waits until it can serve.
+// launch starts m if it is not running, and waits until it is ready.
 func (c *Cluster) launch(ctx context.Context, m *Member) error {
 	if err := m.Start(); err != nil {
 		return err
@@ -137,8 +135,7 @@ func (c *Cluster) launch(ctx context.Context, m *Member) error {
 	})
 }
 
-// foundSites makes a site and a territory of its own a branch, and the territory
-// that all share.
+// createSites creates the KeyAccounts territory, and a site and a territory for each branch.
 func (c *Cluster) foundSites(ctx context.Context, places []wan.Site) error {
 	if err := c.AddTerritory(ctx, KeyAccounts, "Key accounts"); err != nil {
 		return err
@@ -155,15 +152,14 @@ func (c *Cluster) foundSites(ctx context.Context, places []wan.Site) error {
 	return nil
 }
 
-// AddTerritory makes a territory.
+// AddTerritory creates a territory.
 func (c *Cluster) AddTerritory(ctx context.Context, code, name string) error {
 	return c.decide(ctx, "territory.add", crm.Op{Kind: crm.OpCreate, Entity: crm.EntityTerritory, Record: c.newID(), Cells: []crm.Input{
 		{Field: crm.TerritoryCode, Value: crm.TextValue(code)}, {Field: crm.TerritoryName, Value: crm.TextValue(name)},
 	}})
 }
 
-// AddSite makes a site that holds the territories, of which the first is its
-// home.
+// AddSite creates a site that holds the given territories. The first is its home territory.
 func (c *Cluster) AddSite(ctx context.Context, name string, at wan.Site, territories ...string) error {
 	cells := []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(name)}, {Field: crm.SiteCity, Value: crm.TextValue(at.City)}}
 	if len(territories) > 0 {
@@ -178,13 +174,13 @@ func (c *Cluster) AddSite(ctx context.Context, name string, at wan.Site, territo
 
 func (c *Cluster) newID() crm.RecordID { return crm.NewRecordID(c.now(), c.random()) }
 
-// decide commits an edit at the leader and returns once it stands and is shown
+// commitOps commits ops as one edit at the leader. It returns once the edit is accepted and readable
 // there.
 func (c *Cluster) decide(ctx context.Context, intent string, ops ...crm.Op) error {
 	return c.commit(ctx, crm.Request{Actor: actor, Intent: intent, Ops: ops})
 }
 
-// commit returns once the edit stands.
+// commit commits req at the leader. Any outcome other than accepted is an error.
 func (c *Cluster) commit(ctx context.Context, req crm.Request) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
@@ -204,50 +200,6 @@ func (c *Cluster) commit(ctx context.Context, req crm.Request) error {
 	return nil
 }
 
-// seed makes up customers for the sites, or for head office if there are none.
-func (c *Cluster) seed(ctx context.Context, places []wan.Site) error {
-	if c.opts.Accounts == 0 {
-		return nil
-	}
-	var sites []sample.Site
-	for _, at := range places {
-		sites = append(sites, sample.Site{Name: siteName(at.City), City: at.City, Country: at.Country, Territory: siteName(at.City)})
-	}
-	data := sample.New(c.opts.Seed, c.opts.Accounts, sites, c.now())
-	for req := range data.Shared() {
-		if err := c.commit(ctx, req); err != nil {
-			return err
-		}
-	}
-	return c.seedAccounts(ctx, data)
-}
-
-// seedAccounts gives each seeder every n-th account: accounts do not refer to
-// each other.
-func (c *Cluster) seedAccounts(ctx context.Context, data *sample.Data) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var wg sync.WaitGroup
-	var done atomic.Int64
-	for first := range seeders {
-		wg.Go(func() {
-			for i := first; i < c.opts.Accounts; i += seeders {
-				for req := range data.Accounts(i, i+1) {
-					if err := c.commit(ctx, req); err != nil {
-						cancel(fmt.Errorf("account %d: %w", i+1, err))
-						return
-					}
-				}
-				if n := done.Add(1); c.opts.Progress != nil {
-					c.opts.Progress(int(n))
-				}
-			}
-		})
-	}
-	wg.Wait()
-	return context.Cause(ctx)
-}
-
 func (c *Cluster) foundBranches(ctx context.Context, places []wan.Site) error {
 	var members []*Member
 	for _, at := range places {
@@ -255,7 +207,7 @@ func (c *Cluster) foundBranches(ctx context.Context, places []wan.Site) error {
 	}
 	errs := make([]error, len(members))
 	var wg sync.WaitGroup
-	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
+	slots := make(chan struct{}, max(runtime.GOMAXPROCS(0), 4)) // a small join mostly waits for the WAN
 	for i, m := range members {
 		wg.Go(func() {
 			slots <- struct{}{}
@@ -267,16 +219,15 @@ func (c *Cluster) foundBranches(ctx context.Context, places []wan.Site) error {
 	return errors.Join(errs...)
 }
 
-// AddFollower lets a master join that has no vote and stands at a place of its own.
+// AddNonVoter joins a non-voting master at place, and waits until it is ready.
 func (c *Cluster) AddFollower(ctx context.Context, place wan.Site) (*Member, error) {
 	m := c.add(fmt.Sprintf("m%d", len(c.Masters())+1), auth.RoleMaster, headOffice, place)
 	m.setFollows(true)
 	return m, c.join(ctx, m)
 }
 
-// AddBranch makes a replica for a site that AddSite has made and waits until it
-// can serve. It serves others itself if relay is set, and tries the nodes called
-// via before the masters.
+// AddBranch joins a replica for a site created with AddSite, and waits until it is ready. If relay is set,
+// the replica also serves other replicas. It tries the nodes named in via before the masters.
 func (c *Cluster) AddBranch(ctx context.Context, name string, place wan.Site, relay bool, via ...string) error {
 	m := c.add(name, auth.RoleReplica, name, place)
 	m.settings.Relay = relay

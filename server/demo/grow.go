@@ -18,11 +18,12 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// growTime bounds one look of Grow, in which nodes may join.
+// provisionTimeout limits one pass of Provision, including any joins.
 const growTime = time.Minute
 
-// Grow does the part of people in a rollout until ctx ends: it starts the nodes that a plan adds, gives every node
-// its address, and switches off those that a plan has removed. It writes to w what it does, and what it cannot.
+// Provision performs the operator's part of rollouts until ctx is done. It starts the nodes that a plan
+// adds, sets the URL of every node, and stops the nodes that a plan has removed. It reports its actions
+// and errors to w.
 func (c *Cluster) Grow(ctx context.Context, w io.Writer) {
 	said := ""
 	every(ctx, time.Second, func() {
@@ -35,7 +36,7 @@ func (c *Cluster) Grow(ctx context.Context, w io.Writer) {
 	})
 }
 
-// every calls do at once, and then with pauses until ctx ends.
+// every calls do immediately, and again after each pause until ctx is done.
 func every(ctx context.Context, pause time.Duration, do func()) {
 	for ctx.Err() == nil {
 		do()
@@ -46,7 +47,7 @@ func every(ctx context.Context, pause time.Duration, do func()) {
 	}
 }
 
-// read reads what the leader has, once there is one.
+// read waits for a leader and calls fn with its data.
 func (c *Cluster) read(ctx context.Context, fn func(*store.Reader) error) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
@@ -59,7 +60,7 @@ func (c *Cluster) read(ctx context.Context, fn func(*store.Reader) error) error 
 	return err
 }
 
-// Rollout returns how far the plan is that was applied last.
+// Rollout returns the progress of the most recently applied plan.
 func (c *Cluster) Rollout(ctx context.Context) (s *rollout.State, err error) {
 	err = c.read(ctx, func(r *store.Reader) (err error) {
 		s, err = rollout.Read(r)
@@ -71,7 +72,7 @@ func (c *Cluster) Rollout(ctx context.Context) (s *rollout.State, err error) {
 func (c *Cluster) grow(ctx context.Context, w io.Writer) error {
 	s, err := c.Rollout(ctx)
 	if err != nil {
-		return nil // an election: the next look will do
+		return nil // probably an election; the next pass retries
 	}
 	errs := []error{c.publish(ctx), c.retire(s, w)}
 	for _, v := range s.Vacancies() {
@@ -95,11 +96,12 @@ func (c *Cluster) fill(ctx context.Context, v api.Vacancy, w io.Writer) error {
 	if err := c.admit(ctx, m); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%s has joined as a %s: %s, %s\n", m.Name, rollout.RoleOf(v), m.URL(), m.tokenFile())
+	fmt.Fprintf(w, "%s joined as a %s at %s (token file: %s)\n", m.Name, rollout.RoleOf(v), m.URL(), m.tokenFile())
 	return nil
 }
 
-// retire stops the nodes that are no longer of the cluster and wipes their disks, so that a site can get a new one.
+// retire stops the nodes that were removed from the cluster and deletes their data, so that their sites
+// can get new nodes.
 func (c *Cluster) retire(s *rollout.State, w io.Writer) error {
 	if s.Plan == nil {
 		return nil
@@ -117,12 +119,12 @@ func (c *Cluster) retire(s *rollout.State, w io.Writer) error {
 		c.members = slices.DeleteFunc(c.members, func(o *Member) bool { return o == m })
 		c.retired++
 		c.mu.Unlock()
-		fmt.Fprintf(w, "%s is removed, and switched off\n", m.Name)
+		fmt.Fprintf(w, "%s was removed from the cluster and stopped\n", m.Name)
 	}
 	return nil
 }
 
-// URL returns where clients reach the node, "" while it is down.
+// URL returns the node's base URL for clients, or "" while the node is down.
 func (m *Member) URL() string {
 	n, err := m.Node()
 	switch {
@@ -134,7 +136,8 @@ func (m *Member) URL() string {
 	return "http://" + n.HTTPAddr()
 }
 
-// publish gives the nodes their addresses. While a rollout adds nodes it waits: they are to serve nobody yet.
+// publishURLs stores each node's URL in its node record. It does nothing while a rollout is adding nodes,
+// because those must not serve clients yet.
 func (c *Cluster) publish(ctx context.Context) error {
 	urls := map[crm.NodeID]string{}
 	for _, m := range c.Members() {

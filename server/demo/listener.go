@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// A doubleListener accepts from two listeners: people reach a node's HTTP port
-// on this machine, and over the simulated WAN.
+// A dualListener accepts connections from two listeners, so that a node's HTTP port is reachable both over
+// loopback and over the simulated WAN.
 type doubleListener struct {
 	outside, wan net.Listener
 	accepted     chan net.Conn
@@ -49,7 +49,7 @@ func (l *doubleListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close closes both listeners and waits for the loops.
+// Close closes both listeners and waits for the accept loops.
 func (l *doubleListener) Close() (err error) {
 	l.once.Do(func() {
 		close(l.closing)
@@ -60,5 +60,5 @@ func (l *doubleListener) Close() (err error) {
 	return err
 }
 
-// Addr returns the address on this machine.
+// Addr returns the loopback address.
 func (l *doubleListener) Addr() net.Addr { return l.outside.Addr() }

@@ -17,13 +17,15 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Load is clients in some cities who write and read accounts over the simulated WAN, wherever discovery sends them.
+// A Load is a set of simulated clients in several cities. They create and read accounts over the simulated
+// WAN, at the nodes that service discovery selects.
 type Load struct {
 	c       *Cluster
 	offices []*office
 }
 
-// NewLoad gives each city a site with a territory, unless it has one, and a connector for its clients.
+// NewLoad creates a service account for the clients of each city. It also creates a site and a territory
+// for each city that has no branch.
 func (c *Cluster) NewLoad(ctx context.Context, cities []string) (*Load, error) {
 	if err := c.publish(ctx); err != nil {
 		return nil, err
@@ -32,7 +34,7 @@ func (c *Cluster) NewLoad(ctx context.Context, cities []string) (*Load, error) {
 	for _, city := range cities {
 		o, err := c.openOffice(ctx, city)
 		if err != nil {
-			return nil, fmt.Errorf("clients in %s: %w", city, err)
+			return nil, fmt.Errorf("set up clients in %s: %w", city, err)
 		}
 		l.offices = append(l.offices, o)
 	}
@@ -70,7 +72,8 @@ func (c *Cluster) openOffice(ctx context.Context, city string) (*office, error) 
 	return o, err
 }
 
-// Run works until ctx ends, and returns when the last request is answered. Each client pauses between two accounts.
+// Run generates load until ctx is done, and then waits for the requests in flight. Each client waits for
+// pause after each account.
 func (l *Load) Run(ctx context.Context, pause time.Duration) {
 	var working sync.WaitGroup
 	for _, o := range l.offices {
@@ -83,23 +86,24 @@ func (l *Load) Run(ctx context.Context, pause time.Duration) {
 	working.Wait()
 }
 
-// A Tally is how the clients of one site have fared since the Load began.
+// LoadStats summarizes the requests of one site's clients since the Load started.
 type Tally struct {
 	Site      string
 	Requests  int
 	Failures  []error
-	Edits     int             // that were acknowledged
-	Lost      int             // of them: the masters do not have them
-	At        string          // the node that has answered last
-	First     float64         // milliseconds that the first few reads took, the median
-	Last      float64         // and the last few
-	Predicted planfile.Change // by the plan that was applied last; zero if it says nothing
+	Edits     int             // acknowledged edits
+	Lost      int             // acknowledged edits that the masters do not have
+	At        string          // name of the node that served the last read
+	First     float64         // median latency of the first few reads, in milliseconds
+	Last      float64         // median latency of the last few reads, in milliseconds
+	Predicted planfile.Change // latency predicted by the most recently applied plan; zero if there is no prediction
 }
 
-// lossTime is how long an edit may take to the masters before it counts as lost.
+// lossTimeout is how long an edit may take to reach the masters before it counts as lost.
 const lossTime = time.Minute
 
-// Tallies looks for every edit that was acknowledged until now at the leader.
+// Stats returns the statistics of each site. To count lost edits, it looks up every acknowledged edit at
+// the leader.
 func (l *Load) Tallies(ctx context.Context) (out []Tally, err error) {
 	s, err := l.c.Rollout(ctx)
 	if err != nil {
@@ -120,7 +124,7 @@ func (l *Load) Tallies(ctx context.Context) (out []Tally, err error) {
 	return out, ctx.Err()
 }
 
-// missing returns those of the accounts that do not come to the leader in time.
+// missing returns the accounts in ids that do not reach the leader within lossTimeout.
 func (c *Cluster) missing(ctx context.Context, ids []crm.RecordID) []crm.RecordID {
 	ctx, cancel := context.WithTimeout(ctx, lossTime)
 	defer cancel()
@@ -139,14 +143,14 @@ func (c *Cluster) missing(ctx context.Context, ids []crm.RecordID) []crm.RecordI
 	return ids
 }
 
-// Report writes the tallies after each rollout, until ctx ends.
+// Report writes the statistics to w after each rollout, until ctx is done.
 func (l *Load) Report(ctx context.Context, w io.Writer) {
 	ended, told := 0, 0
 	every(ctx, 5*time.Second, func() {
-		if ended > told { // a look later, so that the last reads are those of the new fleet
+		if ended > told { // one poll after the rollout ended, so that the last reads used the new placement
 			if tallies, err := l.Tallies(ctx); err == nil {
 				told = ended
-				fmt.Fprintf(w, "\nThe clients after rollout %d:\n", told)
+				fmt.Fprintf(w, "\nClient statistics after rollout %d:\n", told)
 				WriteTallies(w, tallies)
 			}
 		}
@@ -156,10 +160,11 @@ func (l *Load) Report(ctx context.Context, w io.Writer) {
 	})
 }
 
-// WriteTallies writes a table. What is predicted is the line's round trip; what is measured is a whole read.
+// WriteStats writes the statistics as a table. The predicted latency is the network round trip only; the
+// measured latency covers a complete read.
 func WriteTallies(w io.Writer, tallies []Tally) {
 	const line = "%-16s %-16s %8v %6v %6v %5v %9v %9v %9v\n"
-	fmt.Fprintf(w, line, "CLIENTS IN", "SERVED AT", "REQUESTS", "FAILED", "EDITS", "LOST", "AT FIRST", "PREDICTED", "MEASURED")
+	fmt.Fprintf(w, line, "CLIENT SITE", "SERVED BY", "REQUESTS", "FAILED", "EDITS", "LOST", "INITIAL", "PREDICTED", "MEASURED")
 	figure := func(ms float64) string { return fmt.Sprintf("%.1f ms", ms) }
 	for _, t := range tallies {
 		predicted := "-"
@@ -168,7 +173,7 @@ func WriteTallies(w io.Writer, tallies []Tally) {
 		}
 		fmt.Fprintf(w, line, t.Site, t.At, t.Requests, len(t.Failures), t.Edits, t.Lost, figure(t.First), predicted, figure(t.Last))
 		if len(t.Failures) > 0 {
-			fmt.Fprintf(w, "  the first failure: %v\n", t.Failures[0])
+			fmt.Fprintf(w, "  first failure: %v\n", t.Failures[0])
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -19,27 +20,27 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// A Member is a node of the cluster, up or down.
+// A Member is a node of the cluster, running or stopped.
 type Member struct {
-	Name  string // its host on the WAN; of a branch the site's name too
+	Name  string // host name on the WAN; for a branch, also the site name
 	Role  auth.Role
 	Site  string
 	Place wan.Site
 	c     *Cluster
 
-	mu       sync.Mutex // protects the rest
+	mu       sync.Mutex // guards the fields below
 	settings config.Settings
-	protocol uint16 // see Install
+	protocol uint16 // see SetProtocol
 	host     *simnet.Host
 	node     *server.Node // nil while down
-	leaving  bool         // Run is meant to end
-	follows  bool         // it is a master without a vote
+	leaving  bool         // the node is being stopped on purpose
+	follows  bool         // the node is a non-voting master
 	cancel   context.CancelFunc
 	ended    chan struct{} // closed when Run has returned
-	images   int           // crash images taken so far
+	images   int           // number of crash images taken so far
 }
 
-// env returns the world as this node sees it.
+// env returns the node's environment, with networking routed through h.
 func (m *Member) env(h *simnet.Host) config.Env {
 	env := m.c.env
 	env.Protocol = m.protocol
@@ -61,11 +62,13 @@ func (m *Member) env(h *simnet.Host) config.Env {
 	env.ListenHTTP = func(addr string) (net.Listener, error) { return m.listenHTTP(h, addr) }
 	env.Fatal = m.c.fail
 	env.Wan = m.c.wan()
+	if m.c.opts.SignInLinks {
+		env.Demo, env.MaxBackoff = m.demoRoutes(), 2*time.Second // a user is watching for the branch to reconnect
+	}
 	return env
 }
 
-// listenHTTP listens on the WAN, where the branch's own people are, and on this
-// machine.
+// listenHTTP listens on the simulated WAN and, except in virtual time, also on the real address addr.
 func (m *Member) listenHTTP(h *simnet.Host, addr string) (net.Listener, error) {
 	wan, err := h.Listen(wanHTTP[1:])
 	if err != nil || m.c.opts.Virtual {
@@ -78,13 +81,17 @@ func (m *Member) listenHTTP(h *simnet.Host, addr string) (net.Listener, error) {
 	return listenBoth(outside, wan), nil
 }
 
-// Start opens the node's directory and runs it. It does nothing if the node is
-// up.
+// Start opens the node's data directory and runs the node. It does nothing if the node is already running.
 func (m *Member) Start() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.node != nil {
 		return nil
+	}
+	if m.c.opts.SignInLinks {
+		if err := checkLoopback(m.settings.Listen.HTTP); err != nil {
+			return err
+		}
 	}
 	m.host = m.host.Revive()
 	n, err := server.Open(m.settings, m.env(m.host))
@@ -109,8 +116,8 @@ func (m *Member) isLeaving() bool {
 	return m.leaving
 }
 
-// halt ends Run, after crashing the host if asked to, and returns the node,
-// still open; nil if it was down.
+// halt stops the node's Run, after crashing its host if crash is set. It returns the node, which is still
+// open, or nil if the node was down.
 func (m *Member) halt(crash bool) *server.Node {
 	m.mu.Lock()
 	n, cancel, ended := m.node, m.cancel, m.ended
@@ -128,7 +135,7 @@ func (m *Member) halt(crash bool) *server.Node {
 	return n
 }
 
-// Stop stops the node as a signal would. It does nothing if the node is down.
+// Stop shuts the node down gracefully. It does nothing if the node is down.
 func (m *Member) Stop() error {
 	if n := m.halt(false); n != nil {
 		return closed(m, n.Close())
@@ -143,7 +150,7 @@ func closed(m *Member, err error) error {
 	return nil
 }
 
-// Crash drops the node as the package comment tells. It does nothing if the
+// Crash simulates a crash of the node, as described in the package documentation. It does nothing if the
 // node is down.
 func (m *Member) Crash() error {
 	n := m.halt(true)
@@ -161,11 +168,11 @@ func (m *Member) Crash() error {
 	if err := CopyDir(to, from); err != nil {
 		return errors.Join(fmt.Errorf("crash %s: %w", m.Name, err), n.Close())
 	}
-	// What closing writes goes to files that nobody opens again.
+	// Close writes only to the original files, which are never opened again.
 	return errors.Join(closed(m, n.Close()), os.RemoveAll(from))
 }
 
-// CopyDir copies a node's directory, of which nothing may be running.
+// CopyDir copies the data directory of a node that is not running.
 func CopyDir(to, from string) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -190,7 +197,7 @@ func copyFile(to, from string) error {
 	return os.WriteFile(to, b, 0o600)
 }
 
-// Node returns the running node; the error is of code unavailable if it is down.
+// Node returns the running node, or an error with code unavailable if it is down.
 func (m *Member) Node() (*server.Node, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -200,7 +207,7 @@ func (m *Member) Node() (*server.Node, error) {
 	return m.node, nil
 }
 
-// API returns what the node's HTTP server answers from.
+// API returns the backend of the node's HTTP server.
 func (m *Member) API() (app.Node, error) {
 	n, err := m.Node()
 	if err != nil {
@@ -209,16 +216,15 @@ func (m *Member) API() (app.Node, error) {
 	return n.API(), nil
 }
 
-// Install has the node act, from its next start on, as a program that supports the
-// protocol up to the given version; 0 is syncproto.MaxVersion.
+// SetProtocol sets the highest protocol version that the node supports, starting with its next start. It
+// simulates installing another release. Zero means syncproto.MaxVersion.
 func (m *Member) Install(protocol uint16) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.protocol = protocol
 }
 
-// Follows reports whether the node joined as a master without a vote, and was not
-// promoted since.
+// IsNonVoter reports whether the node joined as a non-voting master and has not been promoted since.
 func (m *Member) Follows() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -231,13 +237,13 @@ func (m *Member) setFollows(follows bool) {
 	m.follows = follows
 }
 
-// Up reports whether the node runs.
+// Up reports whether the node is running.
 func (m *Member) Up() bool {
 	_, err := m.Node()
 	return err == nil
 }
 
-// Dir returns the node's directory, which changes when it crashes.
+// Dir returns the node's data directory. A replica gets a new one after each crash.
 func (m *Member) Dir() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

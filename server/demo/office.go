@@ -15,30 +15,30 @@ import (
 
 const (
 	clientsPerOffice = 2
-	// fewReads is how many reads a median is taken of.
+	// medianWindow is the number of reads in a median.
 	fewReads = 7
-	// probeEvery is how often an office looks for nodes to which it has not measured its line.
+	// probeInterval is how often a client group checks for nodes that it has not probed yet.
 	probeEvery = 2 * time.Second
-	// requestTime bounds a request with all its tries.
+	// requestTimeout limits a request, including its retries.
 	requestTime = time.Minute
 )
 
-// An office is the clients of a Load in one city.
+// A clientGroup is the set of a Load's clients in one city.
 type office struct {
 	site   string
 	desk   *Desk
-	token  string       // of their connector
-	probed []crm.NodeID // of the goroutine that probes
+	token  string       // API key of the group's service account
+	probed []crm.NodeID // used only by the probing goroutine
 
-	mu       sync.Mutex // protects the rest
+	mu       sync.Mutex // guards the fields below
 	requests int
 	failures []error
 	made     []crm.RecordID
 	reads    []time.Duration
-	at       string // URL
+	at       string // URL of the node that served the last read
 }
 
-// work makes an account and reads it back, again and again until ctx ends.
+// work repeatedly creates an account and reads it back, until ctx is done.
 func (o *office) work(ctx context.Context, name string, pause time.Duration) {
 	cl := &client.Client{BaseURL: o.desk.c.Masters()[0].URL(), Token: o.token, HTTP: o.desk.http,
 		Failover: &client.Failover{Site: o.site, Key: name, Refresh: 3 * time.Second}}
@@ -69,7 +69,8 @@ func (o *office) count(err error, succeeded func()) {
 	}
 }
 
-// probe is `tradepost wan probe --from-here`, once for each node. What fails is tried the next time.
+// probe does the equivalent of `tradepost wan probe --from-here`, once per node. A failed probe is retried
+// on the next call.
 func (o *office) probe(ctx context.Context) {
 	for _, m := range o.desk.c.Members() {
 		if n, err := m.Node(); err == nil && !slices.Contains(o.probed, n.Identity().Node) && o.probeLine(ctx, m, n.Identity().Node) == nil {
@@ -96,7 +97,8 @@ func (o *office) probeLine(ctx context.Context, m *Member, node crm.NodeID) erro
 	return admin.RecordWan(ctx, o.site, []wan.Train{wan.NewTrain(uint32(node), rtts)})
 }
 
-// tally returns what the office knows itself, and the accounts that it has made.
+// stats returns the group's statistics, without Lost and Predicted, and the IDs of the accounts that it
+// created.
 func (o *office) tally() (Tally, []crm.RecordID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -14,38 +14,43 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// Bounds of the Options.
+// Defaults and limits for Options.
 const (
 	DefaultSites    = 3
 	DefaultMasters  = 3
-	DefaultAccounts = 5000
+	DefaultAccounts = 90
 	maxMasters      = 7
 	maxAccounts     = 1_000_000
 )
 
-// Options say what a cluster consists of. The zero Options are 3 masters in
-// Europe and 3 branches far from each other, without data.
+// Options configures a cluster. The zero value gives 3 masters in Europe and 3 branches far from each
+// other, with no data.
 type Options struct {
-	Configure func(*config.Settings) // changes what is chosen for each node; may be nil
+	Configure func(*config.Settings) // adjusts each node's settings; may be nil
 
-	Sites     int                // branches; 0 means 3, or as many as there are Cities
-	Cities    []string           // where the branches stand, of the WAN's; empty: far from each other
-	WAN       string             // "world", the default, or the path of a CSV table of round trips
-	Matrix    *wan.Matrix        // used instead of WAN, if not nil
-	Masters   int                // 0 means 3; at most 7
-	Accounts  int                // of the sample data; 0: no data
-	Dir       string             // where the nodes' directories are made; "" is a temporary directory
-	Keep      bool               // leaves a temporary directory there at the end
-	HTTPPort  int                // of the first node on 127.0.0.1, the others count on; 0: any free ports
-	Seed      uint64             // of the sample data, and of loss on the WAN
-	Bandwidth int64              // bytes/s of each direction between two cities; 0 is unlimited
-	Loss      float64            // 0..1, of packets between cities
-	Story     bool               // Run tells the story and ends
-	Progress  func(accounts int) // told how many sample accounts are decided, from several goroutines; may be nil
-	Virtual   bool               // time is a synctest bubble's: no port outside the simulated WAN is opened
+	Sites     int                // number of branches; 0 means len(Cities), or 3 if Cities is empty
+	Cities    []string           // branch locations, chosen from the WAN's cities; empty: cities far from each other
+	WAN       string             // "world" (the default), or the path of a CSV file of round-trip times
+	Matrix    *wan.Matrix        // overrides WAN if not nil
+	Masters   int                // number of masters, at most 7; 0 means 3
+	Accounts  int                // number of sample accounts; 0: no sample data
+	Dir       string             // parent of the nodes' data directories; empty: a temporary directory
+	Keep      bool               // keeps the temporary directory after Close
+	HTTPPort  int                // first node's port on 127.0.0.1, incremented for each further node; 0: any free ports
+	Seed      uint64             // random seed for the sample data and for packet loss
+	Bandwidth int64              // bytes per second in each direction between two cities; 0: unlimited
+	Loss      float64            // fraction of packets lost between cities, in [0, 1)
+	Story     bool               // makes Run execute [Story] and return
+	Progress  func(accounts int) // called concurrently with the number of sample accounts loaded so far; may be nil
+	Virtual   bool               // runs in a synctest bubble, and opens no port outside the simulated WAN
 
-	Clients    []string      // cities in which Run keeps a [Load] at work
-	ProbeEvery time.Duration // between two rounds in which each node measures the WAN; 0: only when it is asked to
+	Clients    []string      // cities in which Run generates a [Load]
+	ProbeEvery time.Duration // interval between each node's WAN probes; 0: only on request
+
+	SignInLinks  bool   // serves sign-in links for the sample users, and the web app's WAN switch; needs Accounts and loopback addresses
+	ContextsFile string // where Run registers the nodes as CLI contexts while they run; empty: nowhere
+	NameContext  bool   // the commands that Run suggests pass --context even if the branch is the current context
+	Command      string // how the user runs this binary, such as ./tradepost; empty: tradepost
 }
 
 func badOption(item, format string, args ...any) error {
@@ -71,28 +76,28 @@ func (o Options) withDefaults() Options {
 func (o Options) validate() error {
 	switch {
 	case o.Sites < 0:
-		return badOption("sites", "%d branches: give 1 or more", o.Sites)
+		return badOption("sites", "the number of branches must be at least 1, got %d", o.Sites)
 	case len(o.Cities) > 0 && len(o.Cities) != o.Sites:
-		return badOption("cities", "%d cities for %d branches; name one city a branch", len(o.Cities), o.Sites)
+		return badOption("cities", "got %d cities for %d branches; specify one city per branch", len(o.Cities), o.Sites)
 	case o.Masters < 1 || o.Masters > maxMasters:
-		return badOption("masters", "%d masters: give 1 to %d", o.Masters, maxMasters)
+		return badOption("masters", "got %d masters; must be between 1 and %d", o.Masters, maxMasters)
 	case o.Accounts < 0 || o.Accounts > maxAccounts:
-		return badOption("accounts", "%d accounts: give 0 to %d", o.Accounts, maxAccounts)
+		return badOption("accounts", "got %d accounts; must be between 0 and %d", o.Accounts, maxAccounts)
 	case o.HTTPPort < 0 || o.HTTPPort+o.Masters+o.Sites > 1<<16:
-		return badOption("http-port", "%d leaves no room for %d ports below 65536", o.HTTPPort, o.Masters+o.Sites)
+		return badOption("http-port", "port %d is out of range: the cluster needs %d consecutive ports below 65536", o.HTTPPort, o.Masters+o.Sites)
 	case o.Bandwidth < 0:
-		return badOption("bandwidth", "%d bytes a second is negative", o.Bandwidth)
+		return badOption("bandwidth", "must not be negative, got %d bytes per second", o.Bandwidth)
 	case !(o.Loss >= 0 && o.Loss < 1):
-		return badOption("loss", "%v is not at least 0 and below 1", o.Loss)
+		return badOption("loss", "must be at least 0 and less than 1, got %v", o.Loss)
 	case o.Story && o.Sites < 3:
-		return badOption("sites", "the story needs 3 branches: one is cut off, and the two others must hear of each other meanwhile")
+		return badOption("sites", "the story needs at least 3 branches: one that goes offline and two that keep syncing")
 	case o.Story && o.Masters < 3:
-		return badOption("masters", "the story kills the leader, which takes 3 masters to survive")
+		return badOption("masters", "the story needs at least 3 masters to keep a quorum when it kills the leader")
 	}
 	return nil
 }
 
-// matrix returns the round trips that the options name.
+// matrix returns the round-trip times that Matrix or WAN selects.
 func (o Options) matrix() (*wan.Matrix, error) {
 	if o.Matrix != nil {
 		return o.Matrix, nil
@@ -102,7 +107,7 @@ func (o Options) matrix() (*wan.Matrix, error) {
 	}
 	f, err := os.Open(o.WAN)
 	if err != nil {
-		return nil, badOption("wan", "%v; give world or the path of a CSV table of round trips", err)
+		return nil, badOption("wan", "%v; specify world or the path of a CSV file of round-trip times", err)
 	}
 	defer f.Close()
 	m, err := wan.ParseMatrix(f, o.WAN)
@@ -115,14 +120,14 @@ func (o Options) matrix() (*wan.Matrix, error) {
 	return m, nil
 }
 
-// A plan says who stands where.
+// A layout holds the location of each node.
 type plan struct {
 	masters  []wan.Site
 	branches []wan.Site
 }
 
-// plan chooses cities. Masters share the cities of a region in turn; a branch has
-// its city to itself, so that cutting a city off cuts one node off.
+// layout assigns a city to each node. Masters are spread round-robin over the cities of one region. Each
+// branch gets its own city, so that disconnecting a city affects exactly one branch.
 func (o Options) plan(m *wan.Matrix) (p plan, err error) {
 	region := m.Region()
 	for i := range o.Masters {
@@ -137,7 +142,7 @@ func (o Options) plan(m *wan.Matrix) (p plan, err error) {
 		cities = m.Spread(len(m.Sites))
 		cities = slices.DeleteFunc(cities, p.taken)
 		if len(cities) < o.Sites {
-			return p, badOption("sites", "the WAN has %d cities besides those of the masters, for %d branches", len(cities), o.Sites)
+			return p, badOption("sites", "the WAN has only %d cities without a master, too few for %d branches", len(cities), o.Sites)
 		}
 		cities = cities[:o.Sites]
 	}
@@ -154,9 +159,9 @@ func (p *plan) place(m *wan.Matrix, cities []string) error {
 		name := siteName(at.City)
 		switch {
 		case p.taken(at.Name):
-			return badOption("cities", "a master or another branch stands in %s; choose another city", at.City)
+			return badOption("cities", "%s already has a master or a branch; choose another city", at.City)
 		case auth.ValidSite(name) != nil || names[name] || name == headOffice:
-			return badOption("cities", "%s makes no site name of its own", at.City)
+			return badOption("cities", "cannot derive a valid, unique site name from %s; choose another city", at.City)
 		}
 		names[name] = true
 		p.branches = append(p.branches, at)
@@ -164,12 +169,12 @@ func (p *plan) place(m *wan.Matrix, cities []string) error {
 	return nil
 }
 
-// taken reports whether a node stands at the place.
+// taken reports whether a node is already located at place.
 func (p *plan) taken(place string) bool {
 	return slices.ContainsFunc(slices.Concat(p.masters, p.branches), func(s wan.Site) bool { return s.Name == place })
 }
 
-// siteName makes "sao-paulo" of "São Paulo".
+// siteName converts a city name to a site name, such as "São Paulo" to "sao-paulo".
 func siteName(city string) string {
 	fields := strings.FieldsFunc(crm.FoldText(city), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	return strings.Join(fields, "-")

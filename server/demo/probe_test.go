@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// The nodes find by themselves what the simulator was given.
+// The nodes' probes measure the latency and bandwidth that the simulator was configured with.
 func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		check := func(err error) {
@@ -39,7 +39,7 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		links, err := api.WanLinks(ctx)
 		check(err)
 		if len(links.Items) != 9 || links.Partial {
-			t.Errorf("four nodes know of their lines to three masters: %+v", links)
+			t.Errorf("got %+v, want a complete list of the 9 links from four nodes to three masters", links)
 		}
 		for _, l := range links.Items {
 			want := millis(wan.World().RTT(l.From, l.To))
@@ -55,27 +55,27 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		}
 		for _, name := range []string{"rtt_seconds", "jitter_seconds", "loss_ratio", "probe_age_seconds", "throughput_bytes_per_second"} {
 			if n := series["tradepost_wan_"+name]; n < 3 {
-				t.Errorf("wan_%s has %d series for three lines", name, n)
+				t.Errorf("wan_%s has %d series, want at least 3", name, n)
 			}
 		}
 
 		before := bytesOf(c.links(), "Tokyo")
 		check(branch.ProbeWAN(ctx))
 		spent := bytesOf(c.links(), "Tokyo") - before
-		if t.Logf("a round takes %d bytes", spent); spent > 30_000 {
-			t.Error("that is more than docs/wan.md says")
+		if t.Logf("one probe round used %d bytes", spent); spent > 30_000 {
+			t.Error("a probe round uses more than the 30 kB documented in docs/wan.md")
 		}
 
 		check(c.Cut("tokyo"))
 		down, err := api.ProbeWan(ctx, false)
 		check(err)
 		if len(down) != 3 || down[0].Loss != 1 || down[0].Error == "" {
-			t.Errorf("cut off: %+v", down)
+			t.Errorf("offline probes = %+v, want 3 with total loss", down)
 		}
 		table, err := api.WanMatrix(ctx)
 		check(err)
 		if d, _ := table.Matrix().Between("tokyo", "Amsterdam"); !table.Partial || d < 200*time.Millisecond {
-			t.Errorf("cut off, the branch knows %+v", table)
+			t.Errorf("offline matrix = %+v, want a partial one that keeps the last measurements", table)
 		}
 		check(c.Heal(""))
 	})

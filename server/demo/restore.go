@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
-// Backup writes a backup of the master that leads to path and announces it.
+// Backup writes a backup of the leader to path and announces it to the cluster.
 func (c *Cluster) Backup(ctx context.Context, path string) (master.BackupInfo, error) {
 	leader, err := c.Leader(ctx)
 	if err != nil {
@@ -33,15 +33,14 @@ func (c *Cluster) Backup(ctx context.Context, path string) (master.BackupInfo, e
 	return b, n.Master().Announce(ctx, b)
 }
 
-// Restore restores the backup at path on a master that is down and starts it.
+// Restore restores the backup at path on the stopped master m, and starts it.
 func (c *Cluster) Restore(ctx context.Context, m *Member, path string) (datadir.Restored, error) {
 	return c.beginAnew(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
 		return recovery.Restore(ctx, s, path, env)
 	})
 }
 
-// Promote makes a master that is down the only one, with its own data, and starts
-// it.
+// Promote makes the stopped master m the only master of the cluster, using its own data, and starts it.
 func (c *Cluster) Promote(ctx context.Context, m *Member) (datadir.Restored, error) {
 	return c.beginAnew(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
 		return recovery.Promote(ctx, s, env)
@@ -60,8 +59,7 @@ func (c *Cluster) beginAnew(ctx context.Context, m *Member, begin func(config.Se
 	return done, c.launch(ctx, m)
 }
 
-// AddMaster lets another master join where the first one stands, and waits until
-// it votes.
+// AddMaster joins another master in the city of the first one, and waits until it is a voter.
 func (c *Cluster) AddMaster(ctx context.Context) (*Member, error) {
 	all := c.Masters()
 	m := c.add(fmt.Sprintf("m%d", len(all)+1), auth.RoleMaster, headOffice, all[0].Place)
@@ -74,5 +72,5 @@ func (c *Cluster) AddMaster(ctx context.Context) (*Member, error) {
 			up++
 		}
 	}
-	return m, c.await(ctx, m.Name+" to vote", func() error { return c.voting(ctx, up) })
+	return m, c.await(ctx, m.Name+" to become a voter", func() error { return c.voting(ctx, up) })
 }

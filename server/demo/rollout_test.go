@@ -24,10 +24,10 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// cityMatrix is where the public data set lies of which wan.World is a copy.
+// cityMatrix is the path of the public data set that wan.World was copied from.
 const cityMatrix = "../../../shared/data/wan-wondernetwork/planner24_rtt_ms.csv"
 
-// A move is the example of docs/apply.md in virtual time.
+// A rolloutFixture runs the example of docs/apply.md in virtual time.
 type move struct {
 	*testing.T
 	ctx      context.Context
@@ -111,7 +111,7 @@ func (m *move) apply(p *planfile.Plan) error {
 	return err
 }
 
-// race applies two plans at once at two masters, and demands that exactly one is taken.
+// race applies two plans concurrently at two masters, and requires that exactly one is accepted.
 func (m *move) race(plans ...*planfile.Plan) (won, lost *planfile.Plan) {
 	var errs [2]error
 	var wg sync.WaitGroup
@@ -123,7 +123,7 @@ func (m *move) race(plans ...*planfile.Plan) (won, lost *planfile.Plan) {
 	wg.Wait()
 	i := slices.Index(errs[:], nil)
 	if i < 0 || errs[1-i] == nil || crm.CodeOf(errs[1-i]) != rollout.CodeBusy {
-		m.Fatalf("two plans at once: %v", errs)
+		m.Fatalf("concurrent plans: got %v, want one success and one busy error", errs)
 	}
 	return plans[i], plans[1-i]
 }
@@ -135,7 +135,7 @@ func (m *move) refused(p *planfile.Plan, code crm.Code, words string) {
 	}
 }
 
-// until returns the rollout once it is as wanted.
+// until waits until the rollout state satisfies cond, and returns that state.
 func (m *move) until(what string, is func(*rollout.State) bool) (s *rollout.State) {
 	m.Helper()
 	ctx, found := context.WithCancel(m.ctx)
@@ -148,7 +148,7 @@ func (m *move) until(what string, is func(*rollout.State) bool) (s *rollout.Stat
 		}
 	})
 	if m.ctx.Err() != nil {
-		m.Fatalf("never %s: %+v of %v", what, s.Progress, s.Plan.Steps)
+		m.Fatalf("timed out waiting for %q: progress %+v, steps %v", what, s.Progress, s.Plan.Steps)
 	}
 	m.Logf("%s: rollout %d is %s after %d of %d steps %s", what, s.Serial, s.State, s.Done, s.Steps, s.Reason)
 	return s
@@ -162,7 +162,7 @@ func isPaused(words string) func(*rollout.State) bool {
 
 func isShifting(s *rollout.State) bool { return s.State.Active() && s.Plan.Steps[s.Done].Share == 50 }
 
-// work waits until every office has read a few times more.
+// awaitReads waits until every client group has made enough new requests for a fresh median.
 func (m *move) work() {
 	for _, o := range m.load.offices {
 		before, _ := o.tally()
@@ -177,7 +177,7 @@ func (m *move) work() {
 	}
 }
 
-// finish stops the clients, and demands that the fleet is as planned and nothing is lost.
+// finish stops the clients, and checks that the fleet matches the plan and that no edit was lost.
 func (m *move) finish() []Tally {
 	m.work()
 	m.stopLoad()
@@ -186,7 +186,7 @@ func (m *move) finish() []Tally {
 	m.must(err)
 	WriteTallies(m.Output(), tallies)
 	if slices.ContainsFunc(tallies, func(t Tally) bool { return t.Lost > 0 || t.Edits == 0 }) {
-		m.Error("edits are lost")
+		m.Error("a site lost edits or made none")
 	}
 	if report, err := m.admin().VerifyPlan(m.ctx); err != nil || !report.Holds() {
 		m.Errorf("verify: %+v, %v", report, err)
@@ -202,23 +202,23 @@ func TestApply_UnderLoad(t *testing.T) {
 		frontier, _, err := placement.Frontier(m.ctx, problem, 6)
 		m.must(err)
 		for _, p := range frontier {
-			m.Logf("frontier: %4.0f a month, p50 %3.0f ms, p95 %3.0f ms, %v", p.Cost, p.Wait(0).P50, p.Wait(0).P95, w.Chosen(p))
+			m.Logf("frontier: %4.0f per month, p50 %3.0f ms, p95 %3.0f ms, %v", p.Cost, p.Wait(0).P50, p.Wait(0).P95, w.Chosen(p))
 		}
 		plan, rival := m.plan(time.Now()), m.plan(time.Unix(0, 0))
 		m.Logf("plan: %s", strings.Trim(fmt.Sprintf("%q", plan.Steps), "[]"))
 		m.work()
 		plan, rival = m.race(plan, rival)
 		m.refused(rival, rollout.CodeBusy, "rollout 1")
-		m.must(m.apply(plan)) // as after a crash of the terminal
+		m.must(m.apply(plan)) // applying the same plan again resumes it, as after a CLI crash
 		m.until("done", isDone)
 		m.refused(rival, rollout.CodeStale, "Madrid has no node instead of a replica")
 		for _, t := range m.finish() {
-			if len(t.Failures) > 0 || math.Abs(t.Last-t.Predicted.After) > 10 { // time is virtual
-				m.Errorf("%s: %d requests failed, and reads take %.1f ms for %.1f", t.Site, len(t.Failures), t.Last, t.Predicted.After)
+			if len(t.Failures) > 0 || math.Abs(t.Last-t.Predicted.After) > 10 { // virtual time makes latency deterministic
+				m.Errorf("%s: %d requests failed and reads take %.1f ms, want no failures and about %.1f ms", t.Site, len(t.Failures), t.Last, t.Predicted.After)
 			}
 		}
 		if left := m.c.missing(m.soon(), []crm.RecordID{m.c.newID()}); len(left) != 1 {
-			m.Error("an account that nobody has made is not missed")
+			m.Error("missing did not report an account that was never created")
 		}
 	})
 }
@@ -235,7 +235,7 @@ func TestApply_LeaderKilled(t *testing.T) {
 		killed, err := m.c.KillLeader(m.ctx)
 		m.must(err)
 		if s := m.until("leader "+killed.Name+" killed", isPaused("is down or behind")); s.Plan.Steps[s.Done].Action != placement.Promote {
-			m.Fatal("the next leader has not gone on exactly until the voters were to change")
+			m.Fatal("the new leader did not pause at the first promote step")
 		}
 		m.must(killed.Start())
 		m.until(killed.Name+" is back", isShifting)
@@ -250,11 +250,11 @@ func TestApply_LeaderKilled(t *testing.T) {
 	})
 }
 
-var long = flag.Bool("rollout.long", false, "also cut a site during a rollout")
+var long = flag.Bool("rollout.long", false, "also run the test that disconnects a site during a rollout")
 
 func TestApply_CutSiteIsRolledBack(t *testing.T) {
 	if !*long {
-		t.Skip("it runs with -rollout.long")
+		t.Skip("requires -rollout.long")
 	}
 	playMove(t, 5*time.Second, func(m *move) {
 		plan := m.plan(time.Now())
@@ -262,10 +262,10 @@ func TestApply_CutSiteIsRolledBack(t *testing.T) {
 		m.must(err)
 		m.until("shifting", isShifting)
 		m.must(m.c.Cut("tokyo"))
-		m.until("cut", isPaused("Tokyo is cut off"))
+		m.until("cut", isPaused("Tokyo is unreachable"))
 		_, err = m.admin().RollBack(m.ctx, api.RolloutOptions{})
 		m.must(err)
-		m.until("on the way back", isPaused("edits that nobody else has"))
+		m.until("rolling back", isPaused("may have unsent edits"))
 		m.must(m.c.Heal(""))
 		s := m.until("healed", isDone)
 		if moved := s.Cluster("", 0).Fleet(plan.Move.Hosts).Differences(plan.Move.From); len(moved) > 0 || s.History[0].State != api.RolloutRolledBack {

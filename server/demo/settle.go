@@ -13,12 +13,11 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Settle waits until every node that is up has nothing pending, stands where the
-// leader does and holds what it is granted, and then compares them; see
-// [Cluster.Compare].
+// Converge waits until every running node has no pending edits, is at the leader's revision and holds only
+// the territories granted to it. It then compares the nodes; see [Cluster.Compare].
 func (c *Cluster) Settle(ctx context.Context) error {
 	var views []View
-	err := c.await(ctx, "the cluster to settle", func() (err error) {
+	err := c.await(ctx, "the cluster to converge", func() (err error) {
 		if _, err = c.rest(ctx); err != nil {
 			return err
 		}
@@ -33,9 +32,9 @@ func (c *Cluster) Settle(ctx context.Context) error {
 	return compare(views)
 }
 
-// rest returns the Rev at which every node that is up stands, with nothing
-// pending, or an error that names one that does not. The leader is asked for
-// what it has decided, not for what its file shows already.
+// checkCaughtUp returns the leader's revision if every running node has reached it and has no pending
+// edits. Otherwise the error names a node that is behind. It uses the leader's committed revision, which
+// can be ahead of the leader's store.
 func (c *Cluster) rest(ctx context.Context) (crm.Rev, error) {
 	leader := c.leader()
 	if leader == nil {
@@ -54,7 +53,7 @@ func (c *Cluster) rest(ctx context.Context) (crm.Rev, error) {
 			return 0, err
 		}
 		if f.Rev != head.Rev || f.Pending > 0 {
-			return 0, fmt.Errorf("%s is at %d with %d edits pending, and %s at %d", m.Name, f.Rev, f.Pending, leader.Name, head.Rev)
+			return 0, fmt.Errorf("%s is at revision %d with %d pending edits; the leader %s is at revision %d", m.Name, f.Rev, f.Pending, leader.Name, head.Rev)
 		}
 	}
 	return head.Rev, nil
@@ -68,10 +67,9 @@ func position(ctx context.Context, m *Member, level crm.Level) (crm.Freshness, e
 	return api.Read(ctx, crm.Demand{Level: level}, func(*store.Reader) error { return nil })
 }
 
-// Compare reads every node that is up and returns an error that names the first
-// node and territory which differ from the leader's, or which a branch holds
-// without a grant. The sums are made from the records as they are read, not taken
-// from the digests that the nodes keep. It is for a cluster at rest.
+// Compare checks every running node against the leader. The error names the first node and territory that
+// differ, or a territory that a branch holds without a grant. Checksums are computed from the records,
+// independently of the digests that the nodes maintain. The cluster must be idle.
 func (c *Cluster) Compare(ctx context.Context) error {
 	views, err := c.views(ctx)
 	if err != nil {
@@ -80,25 +78,25 @@ func (c *Cluster) Compare(ctx context.Context) error {
 	return compare(views)
 }
 
-var errNoLeader = errors.New("no master leads")
+var errNoLeader = errors.New("no cluster leader")
 
-// A View is what a node shows.
+// A View summarizes the data of one node.
 type View struct {
 	Member   *Member
 	Pending  int
 	Timeline uint64
 	Rev      crm.Rev // within the timeline
 	Sums     map[crm.TerritoryID]Sum
-	Granted  []crm.TerritoryID // of a branch, with Shared; of a master nil: it holds all
+	Granted  []crm.TerritoryID // a branch's territories, including Shared; nil for a master, which holds all
 }
 
-// A Sum stands for the live records of a territory.
+// A Sum is the checksum and count of a territory's live records.
 type Sum struct {
 	Hash    [sha256.Size]byte
 	Records int
 }
 
-// views reads the nodes that are up, the leader first, all at one Rev.
+// views reads all running nodes, the leader first. It fails unless all are at the same revision.
 func (c *Cluster) views(ctx context.Context) ([]View, error) {
 	leader := c.leader()
 	if leader == nil {
@@ -113,16 +111,16 @@ func (c *Cluster) views(ctx context.Context) ([]View, error) {
 		}
 		views = append(views, v)
 		if v.Timeline != views[0].Timeline {
-			return nil, fmt.Errorf("%s has not followed %s to the timeline after the restore", m.Name, leader.Name)
+			return nil, fmt.Errorf("%s has not switched to the timeline of %s since the restore", m.Name, leader.Name)
 		}
 		if v.Rev != views[0].Rev || v.Pending > 0 {
-			return nil, fmt.Errorf("%s is at %d with %d edits pending, and %s at %d", m.Name, v.Rev, v.Pending, leader.Name, views[0].Rev)
+			return nil, fmt.Errorf("%s is at revision %d with %d pending edits; the leader %s is at revision %d", m.Name, v.Rev, v.Pending, leader.Name, views[0].Rev)
 		}
 	}
 	return views, nil
 }
 
-// View reads the node.
+// View returns a summary of m's data.
 func (c *Cluster) View(ctx context.Context, m *Member) (View, error) {
 	v := View{Member: m}
 	api, err := m.API()
@@ -140,7 +138,7 @@ func (c *Cluster) View(ctx context.Context, m *Member) (View, error) {
 	return v, err
 }
 
-// sums hashes the records of each territory in the order of entity and id.
+// sums hashes the records of each territory, ordered by entity and ID.
 func sums(r *store.Reader) (map[crm.TerritoryID]Sum, error) {
 	hashes := map[crm.TerritoryID][]byte{}
 	counts := map[crm.TerritoryID]int{}
@@ -163,7 +161,7 @@ func sums(r *store.Reader) (map[crm.TerritoryID]Sum, error) {
 	return out, nil
 }
 
-// granted returns what the site may hold, as its own record says.
+// granted returns the territories that the site's record grants it.
 func granted(r *store.Reader, site string) ([]crm.TerritoryID, error) {
 	e := r.Schema().EntityByID(crm.EntitySite)
 	id, ok, err := r.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(site))
@@ -187,8 +185,7 @@ func granted(r *store.Reader, site string) ([]crm.TerritoryID, error) {
 	return out, nil
 }
 
-// purged reports whether every branch has dropped what it is not granted any
-// more.
+// checkPurged returns an error if a branch still holds a territory that was revoked.
 func purged(views []View) error {
 	for _, v := range views {
 		for t := range v.Sums {
@@ -200,7 +197,7 @@ func purged(views []View) error {
 	return nil
 }
 
-// compare compares every view with the first, the leader's.
+// compare compares every view with the first one, which is the leader's.
 func compare(views []View) error {
 	differ := func(v View, t crm.TerritoryID) error {
 		have, want := v.Sums[t], views[0].Sums[t]
@@ -209,7 +206,7 @@ func compare(views []View) error {
 		}
 		return &crm.Error{
 			Code: crm.CodeCorrupt, Op: "compare nodes", Item: v.Member.Name,
-			Message: fmt.Sprintf("territory %d holds %d records (%x), and %d (%x) at %s", t, have.Records, have.Hash[:4], want.Records, want.Hash[:4], views[0].Member.Name),
+			Message: fmt.Sprintf("territory %d has %d records (hash %x), but %d records (hash %x) at %s", t, have.Records, have.Hash[:4], want.Records, want.Hash[:4], views[0].Member.Name),
 		}
 	}
 	for _, v := range views[1:] {
@@ -228,7 +225,7 @@ func compare(views []View) error {
 			if !slices.Contains(held, t) {
 				return &crm.Error{
 					Code: crm.CodeCorrupt, Op: "compare nodes", Item: v.Member.Name,
-					Message: fmt.Sprintf("it holds %d records of territory %d, which it is not granted", v.Sums[t].Records, t),
+					Message: fmt.Sprintf("the node holds %d records of territory %d without a grant", v.Sums[t].Records, t),
 				}
 			}
 		}

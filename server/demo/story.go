@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Row is one line of the story's table.
+// A Row is the result of one check of the story.
 type Row struct {
 	Step     int
 	What     string
@@ -23,45 +23,45 @@ type Row struct {
 	Held     bool
 }
 
-// storyEdits is how many edits the branch makes while it is cut off.
+// storyEdits is the number of edits that the branch makes while it is offline.
 const storyEdits = 200
 
-// stepTime bounds one step of the story.
+// stepTimeout limits one step of the story.
 const stepTime = 5 * time.Minute
 
-// Story lives through a day of a branch that loses its line, on a fresh cluster
-// of at least 3 masters and 3 branches, and writes the table of what it measured
-// to w, line by line. The error says how many lines did not hold, or what ended
-// the story early.
+// Story runs a scripted scenario in which a branch goes offline, keeps working, crashes and reconnects. It
+// needs a new cluster with at least 3 masters and 3 branches. It writes a table row to w after each check.
+// The error says how many checks failed, or why the story stopped early.
 func Story(ctx context.Context, c *Cluster, w io.Writer) error {
-	fmt.Fprintf(w, storyLine, "", "WHAT", "MEASURED", "EXPECTED", "")
+	fmt.Fprintf(w, storyLine, "", "CHECK", "MEASURED", "EXPECTED", "RESULT")
 	rows, err := TellStory(ctx, c, func(r Row) { printRow(w, r) })
 	broken := slices.DeleteFunc(rows, func(r Row) bool { return r.Held })
 	switch {
 	case err != nil:
 		return fmt.Errorf("story: %w", err)
 	case len(broken) > 0:
-		return &crm.Error{Code: crm.CodeInternal, Op: "story", Message: fmt.Sprintf("%d of its lines did not hold, the first: %s", len(broken), broken[0].What)}
+		return &crm.Error{Code: crm.CodeInternal, Op: "story", Message: fmt.Sprintf("%d of the checks failed; first failure: %s", len(broken), broken[0].What)}
 	}
-	fmt.Fprintln(w, "\nEvery line held: nothing acknowledged was lost, nothing overwritten was silent, and every node proved it.")
+	fmt.Fprintln(w, "\nAll checks passed: no acknowledged edit was lost, every conflict was flagged for review, and all nodes agree.")
 	return nil
 }
 
 const storyLine = "%2s  %-53s  %-44s  %-44s  %s\n"
 
 func printRow(w io.Writer, r Row) {
-	held := "held"
+	held := "ok"
 	if !r.Held {
-		held = "BROKEN"
+		held = "FAILED"
 	}
 	fmt.Fprintf(w, storyLine, fmt.Sprint(r.Step), r.What, r.Measured, r.Expected, held)
 }
 
-// TellStory is Story with its rows given to tell, in order, and returned.
+// RunStory is like Story, but passes each row to report, in order, and returns all rows. A failed check is
+// not an error.
 func TellStory(ctx context.Context, c *Cluster, tell func(Row)) ([]Row, error) {
 	branches := c.Branches()
 	if len(branches) < 3 || len(c.Masters()) < 3 {
-		return nil, badOption("story", "it needs 3 masters and 3 branches")
+		return nil, badOption("story", "the story needs at least 3 masters and 3 branches")
 	}
 	s := &story{c: c, tell: tell, out: branches[0], second: branches[1], third: branches[2], desks: map[string]*Desk{}}
 	defer s.close()
@@ -75,25 +75,25 @@ func TellStory(ctx context.Context, c *Cluster, tell func(Row)) ([]Row, error) {
 	return s.rows, nil
 }
 
-// A story is what its steps tell each other.
+// A story holds the state that the steps share.
 type story struct {
 	c                  *Cluster
 	tell               func(Row)
 	step               int
 	rows               []Row
-	out, second, third *Member // the branch that is cut off, and two that are not
-	killed             *Member // the master that led
+	out, second, third *Member // the branch that goes offline, and two that stay online
+	killed             *Member // the former leader
 	desks              map[string]*Desk
 
-	product, shared, doomed, deal, mine string // record ids
+	product, shared, doomed, deal, mine string // record IDs
 	seqs                                []crm.Seq
 	tally                               tally
 }
 
-// A tally is what the cut-off branch must find of its own edits.
+// offlineTotals counts what the offline branch has created, to check its query results against.
 type tally struct {
 	notes, lines int
-	cents        int64 // Σ quantity × unit price of the lines
+	cents        int64 // sum of quantity × unit price over all order lines
 }
 
 func (s *story) take(ctx context.Context, step func(context.Context) error) error {
@@ -114,7 +114,7 @@ func (s *story) row(held bool, what, measured, expected string) {
 	s.tell(r)
 }
 
-// client is how somebody in at's city uses the node to.
+// client returns a client that calls the node to from the city of the node at.
 func (s *story) client(at, to *Member) (*client.Client, error) {
 	if s.desks[at.Name] == nil {
 		s.desks[at.Name] = s.c.Desk(at)
@@ -122,10 +122,10 @@ func (s *story) client(at, to *Member) (*client.Client, error) {
 	return s.desks[at.Name].To(to)
 }
 
-// own is how somebody uses the node of their own city.
+// localClient returns a client that calls m from m's own city.
 func (s *story) own(m *Member) (*client.Client, error) { return s.client(m, m) }
 
-// office is how head office works: at the master that leads.
+// leaderClient returns the client of a user at head office, who works at the leader.
 func (s *story) office(ctx context.Context) (*client.Client, error) {
 	m, err := s.c.Leader(ctx)
 	if err != nil {
@@ -134,11 +134,11 @@ func (s *story) office(ctx context.Context) (*client.Client, error) {
 	return s.own(m)
 }
 
-// decided is how long head office waits for an edit of its own.
+// waitForCommit makes a write wait until the masters have committed it.
 const decided = client.Wait(20 * time.Second)
 
-// prepare makes the records that people will meet on: key accounts, which every
-// branch holds.
+// prepare creates the records that several sites will edit. They are in the KeyAccounts territory, which
+// every branch holds.
 func (s *story) prepare(ctx context.Context) error {
 	office, err := s.office(ctx)
 	if err != nil {
@@ -163,7 +163,7 @@ func (s *story) prepare(ctx context.Context) error {
 	return s.calm(ctx)
 }
 
-// calm waits until every node that is up stands at the head with nothing pending.
+// awaitSync waits until every running node is at the leader's revision and has no pending edits.
 func (s *story) calm(ctx context.Context) error {
 	return s.c.await(ctx, "the branches to catch up", func() error {
 		_, err := s.c.rest(ctx)
@@ -177,7 +177,7 @@ func euros(cents int64) map[string]string {
 	return map[string]string{"amount": crm.DecimalValue(cents, 2, "").String(), "currency": "EUR"}
 }
 
-// cut is step 2.
+// cut is step 2: the branch goes offline and can still read.
 func (s *story) cut(ctx context.Context) error {
 	if err := s.c.Cut(s.out.Name); err != nil {
 		return err
@@ -189,14 +189,16 @@ func (s *story) cut(ctx context.Context) error {
 	soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	_, _, err = conn.Get(soon, "account", s.shared, client.Asked{Demand: crm.Demand{Level: crm.Leader}})
-	s.row(err != nil, s.out.Name+" is cut off: head office is out of reach", outcomeOf(err, "no answer from head office"), "no answer from head office")
+	s.row(err != nil, s.out.Name+" goes offline and cannot reach the masters", outcomeOf(err, "no response from the masters"), "no response from the masters")
 	start := time.Now()
 	_, _, err = conn.Get(ctx, "account", s.shared, client.Asked{})
-	s.row(err == nil, s.out.Name+" reads a record all the same", outcomeOf(err, "")+ms(time.Since(start)), "an answer from its own disk")
+	s.row(err == nil, s.out.Name+" can still read a record", outcomeOf(err, "")+ms(time.Since(start)), "served from the local disk")
 	return nil
 }
 
-// outcomeOf words an error or, without one, nothing.
+// outcomeOf returns the text for the MEASURED column. If a failure is expected, wantFailure describes it,
+// and the result is wantFailure or a note that the request succeeded. Otherwise the result is the error's
+// text, or "" for a nil error.
 func outcomeOf(err error, word string) string {
 	switch {
 	case err != nil && word != "":
@@ -204,12 +206,12 @@ func outcomeOf(err error, word string) string {
 	case err != nil:
 		return err.Error()
 	case word != "":
-		return "it answered"
+		return "the request succeeded"
 	}
 	return ""
 }
 
-// crash is step 5.
+// crash is step 5: the offline branch crashes and restarts with all its edits.
 func (s *story) crash(ctx context.Context) error {
 	if err := s.out.Crash(); err != nil {
 		return err
@@ -227,9 +229,9 @@ func (s *story) crash(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	waiting = slices.DeleteFunc(waiting, func(e api.OutboxEntry) bool { return e.Intent == "node.announce" }) // nobody has made it
-	s.row(sameSeqs(waiting, s.seqs), s.out.Name+" crashes, starts again, and has every edit",
-		fmt.Sprintf("%d edits, serving after %s", len(waiting), ms(took)), fmt.Sprintf("%d edits, still cut off", len(s.seqs)))
+	waiting = slices.DeleteFunc(waiting, func(e api.OutboxEntry) bool { return e.Intent == "node.announce" }) // written by the node itself, not by a user
+	s.row(sameSeqs(waiting, s.seqs), s.out.Name+" crashes and restarts with all its edits",
+		fmt.Sprintf("%d edits, ready after %s", len(waiting), ms(took)), fmt.Sprintf("%d edits, still offline", len(s.seqs)))
 	return s.figures(ctx, "after the crash")
 }
 
@@ -237,15 +239,15 @@ func sameSeqs(waiting []api.OutboxEntry, seqs []crm.Seq) bool {
 	return slices.EqualFunc(waiting, seqs, func(e api.OutboxEntry, q crm.Seq) bool { return e.Seq == q })
 }
 
-// killLeader is step 6.
+// killLeader is step 6: the leader crashes and another master takes over.
 func (s *story) killLeader(ctx context.Context) (err error) {
 	if s.killed, err = s.c.Leader(ctx); err != nil {
 		return err
 	}
 	start := time.Now()
 	killed := make(chan error, 1)
-	go func() { killed <- s.killed.Crash() }() // which also waits for what is left of it
-	err = s.c.await(ctx, "another master to lead", func() error {
+	go func() { killed <- s.killed.Crash() }() // Crash also waits for the node's goroutines, which must not count toward the election time
+	err = s.c.await(ctx, "a new leader", func() error {
 		if m := s.c.leader(); m == nil || m == s.killed {
 			return errNoLeader
 		}
@@ -255,18 +257,18 @@ func (s *story) killLeader(ctx context.Context) (err error) {
 	if err := errors.Join(err, <-killed); err != nil {
 		return err
 	}
-	s.row(!s.killed.Up(), "the Raft leader is killed; another master leads", "after "+ms(took), "another master, by itself")
+	s.row(!s.killed.Up(), "the Raft leader is killed; a new leader is elected", "after "+ms(took), "automatic failover")
 	conn, err := s.own(s.second)
 	if err != nil {
 		return err
 	}
 	start = time.Now()
 	_, err = conn.Patch(ctx, "account", s.shared, "", api.Fields{"industry": "Optics"}, client.Wait(30*time.Second))
-	s.row(err == nil, s.second.Name+" has an edit decided by the new leader", outcomeOf(err, "")+"after "+ms(time.Since(start)), "decided")
+	s.row(err == nil, s.second.Name+" commits an edit through the new leader", outcomeOf(err, "")+"after "+ms(time.Since(start)), "committed")
 	return nil
 }
 
-// heal is step 7. The killed master comes back as well.
+// heal is step 7: the killed master restarts and the branch reconnects.
 func (s *story) heal(ctx context.Context) error {
 	if err := s.c.launch(ctx, s.killed); err != nil {
 		return err
@@ -279,7 +281,7 @@ func (s *story) heal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = s.c.await(ctx, s.out.Name+" to hear from head office", func() error {
+	err = s.c.await(ctx, s.out.Name+" to reconnect", func() error {
 		f, err := position(ctx, s.out, crm.Local)
 		if err == nil && !f.Connected {
 			return fmt.Errorf("%s is not connected", s.out.Name)
@@ -289,12 +291,12 @@ func (s *story) heal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.row(true, "the line is mended; "+s.out.Name+" hears from head office", "after "+ms(time.Since(start)), "by itself")
+	s.row(true, "the WAN is restored and "+s.out.Name+" reconnects", "after "+ms(time.Since(start)), "automatic reconnect")
 	_, err = api.Await(ctx, s.seqs[len(s.seqs)-1])
 	return err
 }
 
-// ms writes a duration as people compare them.
+// formatDuration formats d in seconds or milliseconds, with a precision that suits its size.
 func ms(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:
@@ -308,7 +310,7 @@ func ms(d time.Duration) string {
 func raw(v any) json.RawMessage {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("demo: a value of the story does not encode: " + err.Error())
+		panic("demo: cannot encode a story value: " + err.Error())
 	}
 	return b
 }

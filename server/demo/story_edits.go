@@ -11,9 +11,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// What the story's people write.
+// Values that the story's users enter.
 const (
-	phoneHere    = "+81 3 5555 0101" // by the branch; loses
+	phoneHere    = "+81 3 5555 0101" // entered at the branch; loses the conflict
 	phoneOffice  = "+44 20 7946 0199"
 	website      = "https://meridian.example"
 	descOffice   = "Framework contract signed"
@@ -26,8 +26,8 @@ const (
 	linesOfFirst = 3
 )
 
-// edits is step 3: the branch edits, and meanwhile head office and another branch
-// touch the same records.
+// edits is step 3: the offline branch makes its edits, and then head office and another branch edit the
+// same records.
 func (s *story) edits(ctx context.Context) error {
 	client, err := s.own(s.out)
 	if err != nil {
@@ -54,12 +54,12 @@ func (s *story) edits(ctx context.Context) error {
 	if w.err != nil {
 		return fmt.Errorf("edit %d at %s: %w", len(s.seqs)+1, s.out.Name, w.err)
 	}
-	s.row(len(s.seqs) == storyEdits, fmt.Sprintf("%s makes %d edits while cut off", s.out.Name, storyEdits),
-		fmt.Sprintf("%d saved here, p50 %s", len(s.seqs), ms(median(w.took))), "each saved on its own disk")
+	s.row(len(s.seqs) == storyEdits, fmt.Sprintf("%s makes %d edits while offline", s.out.Name, storyEdits),
+		fmt.Sprintf("%d saved locally, p50 %s", len(s.seqs), ms(median(w.took))), "all saved to the local disk")
 	return s.elsewhere(ctx)
 }
 
-// elsewhere is what the others do meanwhile.
+// conflictingEdits edits the same records at head office and at an online branch.
 func (s *story) elsewhere(ctx context.Context) error {
 	office, err := s.office(ctx)
 	if err != nil {
@@ -76,11 +76,11 @@ func (s *story) elsewhere(ctx context.Context) error {
 		return err
 	}
 	got, err := second.Patch(ctx, "account", s.doomed, "", api.Fields{"description": "Wants to order again"}, decided)
-	s.row(err == nil && got.Saved == "everywhere", "head office and "+s.second.Name+" edit the same records meanwhile", "decided", "decided without "+s.out.Name)
+	s.row(err == nil && got.Saved == "everywhere", "head office and "+s.second.Name+" edit the same records", "committed", "committed while "+s.out.Name+" is offline")
 	return err
 }
 
-// A clerk makes edits one after the other until one fails, and counts them.
+// An offlineWriter makes edits in sequence and records each one. After the first error it does nothing.
 type clerk struct {
 	s    *story
 	c    *client.Client
@@ -88,15 +88,15 @@ type clerk struct {
 	err  error
 }
 
-// saved counts an edit that was asked for at start. Everything else than "saved
-// here" is a failure: nobody can have decided it.
+// record records an edit that was sent at start, and reports whether it succeeded. Any status other than
+// "saved here" is an error, because the masters cannot have committed the edit.
 func (w *clerk) saved(start time.Time, got api.Written, err error) bool {
 	switch {
 	case w.err != nil:
 	case err != nil:
 		w.err = err
 	case got.Saved != "here":
-		w.err = fmt.Errorf("edit %d is saved %s", got.Seq, got.Saved)
+		w.err = fmt.Errorf("edit %d is saved %s, but the branch is offline", got.Seq, got.Saved)
 	default:
 		w.took = append(w.took, time.Since(start))
 		w.s.seqs = append(w.s.seqs, got.Seq)
@@ -139,7 +139,7 @@ func (w *clerk) note(ctx context.Context, account string) {
 	w.create(ctx, "activity", api.Fields{"kind": "note", "subject": fmt.Sprintf("%s call %d", rareWord, w.s.tally.notes), "at": noteInstant, "account": account})
 }
 
-// order makes an order with its lines in one Mutation.
+// order creates an order and its lines in one mutation.
 func (w *clerk) order(ctx context.Context, account string, lines int) {
 	if w.err != nil {
 		return
@@ -160,10 +160,10 @@ func (w *clerk) order(ctx context.Context, account string, lines int) {
 	w.saved(start, got.Written, err)
 }
 
-// offline is step 4.
-func (s *story) offline(ctx context.Context) error { return s.figures(ctx, "while cut off") }
+// offline is step 4: lists, searches and reports include the pending edits.
+func (s *story) offline(ctx context.Context) error { return s.figures(ctx, "while offline") }
 
-// figures compares what the branch shows with what its people did.
+// checkQueries checks a list, a search and a report at the offline branch against the edits made there.
 func (s *story) figures(ctx context.Context, when string) error {
 	conn, err := s.own(s.out)
 	if err != nil {
@@ -185,16 +185,16 @@ func (s *story) figures(ctx context.Context, when string) error {
 		return err
 	}
 	t := s.tally
-	s.row(len(page.Items) == t.notes, s.out.Name+" lists its notes "+when, fmt.Sprintf("%d, %d edits pending", len(page.Items), f.Pending), fmt.Sprint(t.notes))
-	s.row(len(hits) == t.notes, s.out.Name+" finds its notes "+when, fmt.Sprint(len(hits)), fmt.Sprint(t.notes))
+	s.row(len(page.Items) == t.notes, s.out.Name+" lists its notes "+when, fmt.Sprintf("%d (%d edits pending)", len(page.Items), f.Pending), fmt.Sprint(t.notes))
+	s.row(len(hits) == t.notes, s.out.Name+" searches its notes "+when, fmt.Sprint(len(hits)), fmt.Sprint(t.notes))
 	got := cell(report, "lines") + " lines, " + cell(report, "revenue") + " EUR"
 	want := fmt.Sprintf("%d lines, %s EUR", t.lines, crm.DecimalValue(t.cents, 2, "").String())
 	s.row(got == want, s.out.Name+" reports its revenue "+when, got, want)
 	return nil
 }
 
-// cell returns a figure of a report's only row, without its currency and
-// without zeros at the end of its decimals beyond two.
+// cell returns the value of a column in a report's only row, without its currency. If there is no such
+// value, it returns the number of rows instead.
 func cell(r api.ReportText, column string) string {
 	for i, c := range r.Columns {
 		if c.Name == column && len(r.Rows) == 1 {

@@ -11,13 +11,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// drain is step 8.
+// verify is step 8: it waits for the outboxes to drain and checks the merged data.
 func (s *story) drain(ctx context.Context) error {
 	start := time.Now()
 	if err := s.calm(ctx); err != nil {
 		return err
 	}
-	s.row(true, "all outboxes are empty", "after "+ms(time.Since(start)), "nothing pending anywhere")
+	s.row(true, "all outboxes are empty", "after "+ms(time.Since(start)), "no pending edits at any node")
 	for _, part := range []func(context.Context) error{s.equal, s.outcomes, s.fields, s.attention, s.restore, s.equal} {
 		if err := part(ctx); err != nil {
 			return err
@@ -26,7 +26,7 @@ func (s *story) drain(ctx context.Context) error {
 	return nil
 }
 
-// equal compares every node with the leader.
+// checkNodesAgree compares every node with the leader.
 func (s *story) equal(ctx context.Context) error {
 	err := s.c.Settle(ctx)
 	up := 0
@@ -35,11 +35,11 @@ func (s *story) equal(ctx context.Context) error {
 			up++
 		}
 	}
-	s.row(err == nil && up == len(s.c.Members()), "every territory is equal at every node that holds it", fmt.Sprintf("%d nodes%s", up, outcomeOf(err, "")), fmt.Sprintf("%d nodes", len(s.c.Members())))
+	s.row(err == nil && up == len(s.c.Members()), "all nodes have identical data for their territories", fmt.Sprintf("%d nodes%s", up, outcomeOf(err, "")), fmt.Sprintf("%d nodes", len(s.c.Members())))
 	return nil
 }
 
-// outcomes asks for the verdict on each edit of the cut-off branch.
+// checkOutcomes checks the outcome of each edit that the branch made offline.
 func (s *story) outcomes(ctx context.Context) error {
 	api, err := s.out.API()
 	if err != nil {
@@ -55,12 +55,12 @@ func (s *story) outcomes(ctx context.Context) error {
 	}
 	got := fmt.Sprintf("%d accepted, %d merged, %d parked, %d rejected", count[crm.Accepted], count[crm.Merged], count[crm.Parked], count[crm.Rejected])
 	want := fmt.Sprintf("%d accepted, 1 merged, 2 parked, 0 rejected", storyEdits-3)
-	s.row(got == want, fmt.Sprintf("each of the %d edits has its outcome", storyEdits), got, want)
+	s.row(got == want, fmt.Sprintf("each of the %d offline edits has an outcome", storyEdits), got, want)
 	return nil
 }
 
-// show returns a field of the record as each node shows it; one word if all
-// agree. Masters show what they decided.
+// fieldAtAllNodes returns the value of a record's field. If the nodes disagree, it returns their values
+// separated by " | ".
 func (s *story) show(ctx context.Context, entity, id, field string) (string, error) {
 	var seen []string
 	for _, m := range s.c.Members() {
@@ -83,14 +83,14 @@ func (s *story) show(ctx context.Context, entity, id, field string) (string, err
 	return strings.Join(seen, " | "), nil
 }
 
-// fields checks what stands at every node.
+// checkFields checks the merged field values at every node.
 func (s *story) fields(ctx context.Context) error {
 	for _, want := range []struct{ what, entity, id, field, value string }{
-		{"the branch's field of the shared record survived", "account", s.shared, "website", website},
-		{"head office's other field of it survived", "account", s.shared, "description", descOffice},
-		{"of the two phone numbers the later one stands", "account", s.shared, "phone", phoneOffice},
-		{"the stage is head office's", "opportunity", s.deal, "stage", stageOffice},
-		{"the deletion stands", "account", s.doomed, "name", "deleted"},
+		{"the website entered at the branch is kept", "account", s.shared, "website", website},
+		{"the description entered at head office is kept", "account", s.shared, "description", descOffice},
+		{"the later of two conflicting phone numbers wins", "account", s.shared, "phone", phoneOffice},
+		{"the opportunity keeps the stage set at head office", "opportunity", s.deal, "stage", stageOffice},
+		{"the account deleted at the branch stays deleted", "account", s.doomed, "name", "deleted"},
 	} {
 		got, err := s.show(ctx, want.entity, want.id, want.field)
 		if err != nil {
@@ -101,19 +101,19 @@ func (s *story) fields(ctx context.Context) error {
 	return nil
 }
 
-// attention checks that what did not stand is on the attention list.
+// checkReviews checks that each edit that did not take effect is in the review queue.
 func (s *story) attention(ctx context.Context) error {
 	for _, want := range []struct{ what, record, kind, field, kept, lost string }{
-		{"the losing phone number is on the attention list", s.shared, "conflict", "phone", phoneOffice, phoneHere},
-		{"the impossible stage move is there too", s.deal, "parked", "stage", stageOffice, stageHere},
-		{"and so is the deletion that met an edit", s.doomed, "parked", "", "", ""},
+		{"the losing phone number is in the review queue", s.shared, "conflict", "phone", phoneOffice, phoneHere},
+		{"the invalid stage change is in the review queue", s.deal, "parked", "stage", stageOffice, stageHere},
+		{"the delete/edit conflict is in the review queue", s.doomed, "parked", "", "", ""},
 	} {
 		a, err := s.item(ctx, want.record, want.kind, "open")
 		if err != nil {
 			return err
 		}
 		held := a.Field == want.field && side(a.Kept) == want.kept && side(a.Lost) == want.lost
-		measured, expected := "with the way back", "with the way back"
+		measured, expected := "can be undone", "can be undone"
 		if want.field != "" {
 			measured, expected = side(a.Kept)+" / "+side(a.Lost), want.kept+" / "+want.lost
 		}
@@ -122,7 +122,8 @@ func (s *story) attention(ctx context.Context) error {
 	return nil
 }
 
-// item returns the only item of the record and kind at the cut-off branch.
+// reviewItem returns the review item with the given record, kind and status at the branch that was
+// offline. There must be exactly one.
 func (s *story) item(ctx context.Context, record, kind, status string) (api.Attention, error) {
 	conn, err := s.own(s.out)
 	if err != nil {
@@ -133,7 +134,7 @@ func (s *story) item(ctx context.Context, record, kind, status string) (api.Atte
 		return api.Attention{}, err
 	}
 	if len(list.Items) != 1 {
-		return api.Attention{}, fmt.Errorf("the attention list has %d %s items of kind %s about %s, and 1 was expected", len(list.Items), status, kind, record)
+		return api.Attention{}, fmt.Errorf("the review queue has %d %s items of kind %s for record %s, want 1", len(list.Items), status, kind, record)
 	}
 	return list.Items[0], nil
 }
@@ -145,7 +146,7 @@ func side(s *crm.Side) string {
 	return figure(s.Value)
 }
 
-// restore takes the losing value back at the branch that wrote it.
+// restore resolves the conflict in favor of the losing value, at the branch that wrote it.
 func (s *story) restore(ctx context.Context) error {
 	a, err := s.item(ctx, s.shared, "conflict", "open")
 	if err != nil {
@@ -167,8 +168,8 @@ func (s *story) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.row(got == phoneHere, "resolving the conflict brings it back", got+" after "+ms(took), phoneHere+" everywhere")
+	s.row(got == phoneHere, "resolving the conflict restores the losing number", got+" after "+ms(took), phoneHere+" everywhere")
 	a, err = s.item(ctx, s.shared, "conflict", "resolved")
-	s.row(err == nil, "and closes the item", a.Status, "resolved")
+	s.row(err == nil, "the review item is closed", a.Status, "resolved")
 	return nil
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// How often a read is repeated for a median.
+// The number of times that a read is repeated to take a median.
 const (
 	readsHere  = 15
 	readsThere = 5
 )
 
-// A read is something that people look at all day.
+// A read is a typical read request.
 type read struct {
 	what string
 	do   func(context.Context, *client.Client) error
@@ -27,27 +27,27 @@ type read struct {
 
 func (s *story) kinds() []read {
 	return []read{
-		{"a record", func(ctx context.Context, c *client.Client) error {
+		{"reads a record", func(ctx context.Context, c *client.Client) error {
 			_, _, err := c.Get(ctx, "account", s.shared, client.Asked{})
 			return err
 		}},
-		{"a list of 50", func(ctx context.Context, c *client.Client) error {
+		{"lists 50 orders", func(ctx context.Context, c *client.Client) error {
 			_, _, err := c.Page(ctx, "order", client.Query{Filter: `status == "invoiced"`, Sort: "-order_date", Limit: 50})
 			return err
 		}},
-		{"a search", func(ctx context.Context, c *client.Client) error {
+		{"runs a search", func(ctx context.Context, c *client.Client) error {
 			_, err := c.Search(ctx, "meridian", nil, 20)
 			return err
 		}},
-		{"a report", func(ctx context.Context, c *client.Client) error {
+		{"runs a report", func(ctx context.Context, c *client.Client) error {
 			_, _, err := c.Report(ctx, api.Summary{Entity: "order", Group: "status", Measure: "count"})
 			return err
 		}},
 	}
 }
 
-// reads is step 1: each branch's people read at their own node, and then the same
-// at the master that leads, over the WAN and over a connection that is open.
+// reads is step 1: it compares the latency of reads at each branch's own node with the same reads at the
+// leader, over an established WAN connection.
 func (s *story) reads(ctx context.Context) error {
 	leader, err := s.c.Leader(ctx)
 	if err != nil {
@@ -86,14 +86,14 @@ func (s *story) compareReads(ctx context.Context, b, leader *Member, there []tim
 		return err
 	}
 	for i, k := range s.kinds() {
-		s.row(here[i] < there[i], fmt.Sprintf("%s reads %s", b.Name, k.what), "p50 "+ms(here[i]),
-			fmt.Sprintf("less than at head office, %s away: %s", ms(s.c.net.Matrix().RTT(b.Place.Name, leader.Place.Name)), ms(there[i])))
+		s.row(here[i] < there[i], fmt.Sprintf("%s %s", b.Name, k.what), "p50 "+ms(here[i]),
+			fmt.Sprintf("under %s (at the leader, RTT %s)", ms(there[i]), ms(s.c.net.Matrix().RTT(b.Place.Name, leader.Place.Name))))
 	}
 	return nil
 }
 
-// medians returns the median latency of each kind of read, after one that opens
-// the connection.
+// medians returns the median latency of each kind of read. The first request of each kind is a warm-up and
+// is not counted.
 func (s *story) medians(ctx context.Context, c *client.Client, times int) ([]time.Duration, error) {
 	var out []time.Duration
 	for _, k := range s.kinds() {
@@ -117,7 +117,7 @@ func median(d []time.Duration) time.Duration {
 	return d[len(d)/2]
 }
 
-// visible measures how long an edit of one branch takes to show at another.
+// checkPropagation measures how long an edit at one branch takes to appear at another.
 func (s *story) visible(ctx context.Context, leader *Member) error {
 	client, err := s.own(s.second)
 	if err != nil {
@@ -138,11 +138,11 @@ func (s *story) visible(ctx context.Context, leader *Member) error {
 	m := s.c.net.Matrix()
 	budget := m.RTT(s.second.Place.Name, leader.Place.Name) + m.RTT(leader.Place.Name, s.third.Place.Name) + 20*time.Millisecond
 	p50 := median(took)
-	s.row(p50 <= budget, fmt.Sprintf("an edit at %s shows at %s", s.second.Name, s.third.Name), "p50 "+ms(p50), "within both round trips and 20 ms: "+ms(budget))
+	s.row(p50 <= budget, fmt.Sprintf("an edit at %s appears at %s", s.second.Name, s.third.Name), "p50 "+ms(p50), "at most "+ms(budget)+" (both RTTs + 20 ms)")
 	return s.calm(ctx)
 }
 
-// travel returns the time from asking for an edit until the third branch shows it.
+// propagationDelay sends an edit and returns the time until the third branch has it.
 func (s *story) travel(ctx context.Context, conn *client.Client, id crm.RecordID, text string) (time.Duration, error) {
 	third, err := s.third.API()
 	if err != nil {
@@ -160,5 +160,5 @@ func (s *story) travel(ctx context.Context, conn *client.Client, id crm.RecordID
 			return time.Since(start), nil
 		}
 	}
-	return 0, fmt.Errorf("%s was not told of the edit: %w", s.third.Name, context.Cause(ctx))
+	return 0, fmt.Errorf("%s did not receive the edit: %w", s.third.Name, context.Cause(ctx))
 }

@@ -20,42 +20,42 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A matrix is a desk with a record of every stock entity, of which every field that can has a
-// value that is nowhere else, so that whatever the API answers tells which fields it is from.
-// There is a user of every role; all are of one team, and he of "sales" owns all records.
+// A matrix is a test server with one record of every built-in entity. Each field has a unique value where
+// possible, so that a response reveals which fields it came from. There is one user per role, all on the
+// same team. The "sales" user owns all records.
 type matrix struct {
 	*site
 	schema  *crm.Schema
 	fields  []*marked
 	ids     map[string]crm.RecordID // by entity
 	rights  map[string]map[string]crm.Op
-	forgets []string // channels that forget who asks, as a leak
-	program bool     // who asks is a connector that has the role, not a user
-	portal  *guest   // who asks is a customer who is signed in to the portal; nil: he is not
+	forgets []string // channels that ignore the caller, to simulate a leak
+	program bool     // send requests as a service account with the role, not as a user
+	portal  *guest   // if set, send requests as this portal customer
 
-	made         int // values
+	made         int // number of values generated
 	cells, wrong int
-	found        []string // the first disagreements
+	found        []string // the first mismatches
 	leaks        map[string]int
 }
 
-// A marked field has a value of its own.
+// A markedField is a field with a unique value.
 type marked struct {
 	entity *crm.Entity
 	field  *crm.Field
-	value  any    // as the API reads it
-	mark   string // what of it is found in a text
-	later  bool   // it was set after the record was made, so that the history tells of it
+	value  any    // in the form that the API accepts
+	mark   string // the part of value to search for in a response
+	later  bool   // set after the record was created, so it appears in the history
 }
 
-// marks finds the marks of all fields in a text.
+// markers matches the marker of any field. random matches the parts of a response that vary between runs.
 var (
 	marks  = regexp.MustCompile(`zq[a-z]{6}x|7100\d{3}|22\d\d-\d\d-\d\d`)
 	random = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}|"_?token":"[^"]*"|"next":"[^"]*"`)
 )
 
-// newRightsSite serves a desk with the stock roles, and more, whose site in Lisbon holds what
-// there is. A token is its actor.
+// newRBACServer starts a test server with the built-in roles plus those in more, and a Lisbon site that
+// holds all data. A bearer token is simply the actor's name.
 func newRightsSite(t *testing.T, more ...crm.Request) *matrix {
 	m := &matrix{ids: map[string]crm.RecordID{}, rights: map[string]map[string]crm.Op{}, leaks: map[string]int{}}
 	m.site = newSite(t, func(c *setup) {
@@ -92,20 +92,20 @@ func newMatrix(t *testing.T) *matrix {
 	for _, v := range m.fields {
 		m.refuse(t, v)
 	}
-	m.fields = slices.DeleteFunc(m.fields, func(v *marked) bool { // what follows from records made later
+	m.fields = slices.DeleteFunc(m.fields, func(v *marked) bool { // drop fields whose value was recomputed from records created later
 		_, answer := m.ask("system", "GET", m.path(v.entity), "")
 		return !strings.Contains(answer, v.mark)
 	})
 	return m
 }
 
-// patient takes an answer for as long as it lasts.
+// deadlineRecorder is a ResponseRecorder that accepts and ignores deadlines.
 type patient struct{ *httptest.ResponseRecorder }
 
 func (patient) SetReadDeadline(time.Time) error  { return nil }
 func (patient) SetWriteDeadline(time.Time) error { return nil }
 
-// ask sends a request of an actor and returns the answer without what is random in it.
+// request sends a request as actor and returns the status and the body.
 func (m *matrix) ask(actor, method, path, body string) (int, string) {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+actor)
@@ -123,8 +123,8 @@ func (m *matrix) do(t *testing.T, actor, method, path, body string, want int) st
 	return answer
 }
 
-// fill makes a record of the entity with what it must have, and gives it the rest field by
-// field, where the business allows that.
+// fill creates a record of the entity with its required fields, then sets each other field that the
+// business rules allow.
 func (m *matrix) fill(t *testing.T, e *crm.Entity, owner string) {
 	t.Helper()
 	first := api.Fields{"owner": owner}
@@ -161,7 +161,7 @@ func (m *matrix) fill(t *testing.T, e *crm.Entity, owner string) {
 	}
 }
 
-// refuse has the masters refuse an edit of the field, so that the attention list tells of it.
+// rejectEdit makes the masters reject an edit of the field, so that its value appears in the review queue.
 func (m *matrix) refuse(t *testing.T, v *marked) {
 	t.Helper()
 	parsed, err := v.field.ParseJSON(raw(v.value))
@@ -179,12 +179,12 @@ func (m *matrix) path(e *crm.Entity) string {
 	return "/api/v1/" + e.Name + "/" + m.ids[e.Name].String()
 }
 
-// valueOf returns a value for a field, with a mark if its kind has room for one.
+// valueOf returns a value for a field, with a marker if the field's kind can hold one.
 func (m *matrix) valueOf(e *crm.Entity, f *crm.Field) *marked {
 	m.made++
 	n, word := m.made, "zq"
 	for _, digit := range []int{n / 676, n / 26 % 26, n % 26} {
-		word += strings.Repeat(string(rune('a'+digit)), 2) // a search forgives one wrong letter
+		word += strings.Repeat(string(rune('a'+digit)), 2) // doubled, because search tolerates one wrong letter
 	}
 	word += "x"
 	number := fmt.Sprint(7_100_000 + n)
@@ -245,8 +245,9 @@ func (m *matrix) valueOf(e *crm.Entity, f *crm.Field) *marked {
 	return v
 }
 
-// level returns how far the role's right for an action reaches, read off the records. Files follow
-// the record that they are attached to, no list of them is exported, and customers get none.
+// level returns the role's access level for an action, according to the permission records. Files inherit
+// the level of the record that they are attached to, except that file lists cannot be exported and
+// customers have no access to files.
 func (m *matrix) level(role string, e *crm.Entity, f crm.FieldID) string {
 	name := e.Name
 	if strings.HasPrefix(name, "file") {
@@ -269,11 +270,11 @@ func valueIn(op crm.Op, f crm.FieldID) crm.Value {
 	return op.Cells[i].Value
 }
 
-// private are the entities of what people keep for themselves: here that is of "sales".
+// private lists the entities whose records are visible only to their owner, here the "sales" user.
 var private = []string{"saved_view", "saved_report", "dashboard", "dashboard_card", "report_schedule", "favourite", "mass_update", "mass_update_part"}
 
-// may says what the matrix must find: whether the role may do the action with the field of the
-// one record that there is.
+// may returns the expected result: whether the role may perform the action on the field of the entity's
+// only record.
 func (m *matrix) may(role string, v *marked, action crm.FieldID) bool {
 	if slices.Contains(private, v.entity.Name) && role != "sales" {
 		return false
@@ -287,22 +288,23 @@ func (m *matrix) may(role string, v *marked, action crm.FieldID) bool {
 	return reaches(m.level(role, v.entity, crm.RightRead)) && reaches(m.level(role, v.entity, action)) && !hidden && (action != crm.RightEdit || !fixed)
 }
 
-// knows says whether the role can name the field, if it sees no record that has it.
+// inSchema reports whether the field is in the role's schema, even if the role cannot see any record that
+// has it.
 func (m *matrix) knows(role string, v *marked) bool {
 	read := m.level(role, v.entity, crm.RightRead)
 	return read != "" && read != "none" && shows(m.rights[role][v.entity.Name], v.field.Name)
 }
 
-// shows reports whether the right shows the field.
+// shows reports whether the permission makes the field visible.
 func shows(right crm.Op, field string) bool {
 	only := valueIn(right, crm.RightOnly).Set()
 	return !slices.Contains(valueIn(right, crm.RightHidden).Set(), field) && (len(only) == 0 || slices.Contains(only, field))
 }
 
-// inPortal are the channels that customers have at all.
+// portalChannels are the channels that are available to customers.
 var inPortal = []string{"get", "list", "expand", "schema", "fields", "filter", "sort", "search", "edit"}
 
-// agree notes whether a channel shows a field as it must.
+// compare records a mismatch if a channel wrongly shows or hides a field.
 func (m *matrix) agree(role, channel string, v *marked, got, want bool) {
 	want = want && (m.portal == nil || slices.Contains(inPortal, channel))
 	m.cells++
@@ -316,7 +318,8 @@ func (m *matrix) agree(role, channel string, v *marked, got, want bool) {
 	}
 }
 
-// look asks as the role, and notes every mark in the answer of a field that the role does not see.
+// probe sends a request as the role, and records a mismatch for every marker in the response whose field
+// the role may not read.
 func (m *matrix) look(role, channel, method, path, body string) (int, string) {
 	actor := role + "@example.com"
 	if m.program {
@@ -333,11 +336,11 @@ func (m *matrix) look(role, channel, method, path, body string) (int, string) {
 	answer = random.ReplaceAllString(answer, "")
 	for _, mark := range marks.FindAllString(answer, -1) {
 		i := slices.IndexFunc(m.fields, func(v *marked) bool { return v.mark == mark })
-		if i < 0 || strings.Contains(path+body, mark) && status >= 400 { // an error repeats what was asked
+		if i < 0 || strings.Contains(path+body, mark) && status >= 400 { // an error may echo the request
 			continue
 		}
 		v := m.fields[i]
-		if m.portal != nil && v.entity.Name == "payment" && v.field.Name == "amount" { // the invoice says what was paid
+		if m.portal != nil && v.entity.Name == "payment" && v.field.Name == "amount" { // the invoice shows the amount paid
 			continue
 		}
 		if !m.may(role, v, crm.RightRead) {
@@ -347,7 +350,7 @@ func (m *matrix) look(role, channel, method, path, body string) (int, string) {
 	return status, answer
 }
 
-// run goes through role × entity × field × channel × action.
+// run checks every combination of role, entity, field, channel and action.
 func (m *matrix) run(roles ...string) {
 	for _, role := range roles {
 		_, schema := m.look(role, "schema", "GET", "/api/v1/schema", "")
@@ -387,7 +390,7 @@ func (m *matrix) run(roles ...string) {
 	}
 }
 
-// each asks for one field by its name, or by its value.
+// checkField queries one field by its name and by its value.
 func (m *matrix) each(role string, v *marked, reads bool) {
 	e, f := v.entity, v.field
 	ask := func(channel, path string, q url.Values, sign string) {
@@ -432,7 +435,7 @@ func raw(v any) json.RawMessage {
 	return b
 }
 
-// Every way to a field agrees with the records of the rights on who sees and who edits it.
+// Every way to read or edit a field enforces the permission records.
 func TestRights_EveryChannelAgrees(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
@@ -442,31 +445,31 @@ func TestRights_EveryChannelAgrees(t *testing.T) {
 	m.program = true
 	m.run("billing", "shipping", "auditor", "data_protection")
 	m.program = false
-	for _, paper := range [][2]string{{"order", "open"}, {"invoice", "issued"}, {"credit_note", "issued"}} { // customers see no drafts
+	for _, paper := range [][2]string{{"order", "open"}, {"invoice", "issued"}, {"credit_note", "issued"}} { // customers cannot see drafts
 		m.do(t, "system", "PATCH", m.path(m.schema.Entity(paper[0])), fmt.Sprintf(`{"status":%q}`, paper[1]), 200)
 	}
 	m.portal = m.customer(t, m.ids["contact"].String())
 	m.run("customer")
 	m.portal = nil
-	t.Logf("%d fields with values of their own, %d cells, %d disagreements", len(m.fields), m.cells, m.wrong)
+	t.Logf("%d fields with unique values, %d cells, %d mismatches", len(m.fields), m.cells, m.wrong)
 	for _, f := range m.found {
 		t.Error(f)
 	}
 	if len(m.fields) < 300 || m.cells < 25_000 {
-		t.Error("the matrix has holes")
+		t.Error("the matrix covers too few fields or cells")
 	}
 
-	// A leak in two of the channels is found, and in no other.
+	// The matrix detects a simulated leak in two channels, and reports no others.
 	m.forgets = []string{"history", "sum"}
 	m.run("shipping")
 	t.Logf("with a leak in %v: %v", m.forgets, m.leaks)
 	if m.leaks["history"] == 0 || m.leaks["sum"] == 0 || len(m.leaks) != 2 {
-		t.Errorf("the leaks found are %v", m.leaks)
+		t.Errorf("got leaks %v, want only history and sum", m.leaks)
 	}
 }
 
-// What somebody does not see is in no list, number or message, whichever way he asks. The
-// customers are his own, of his team, of his site's territory, and elsewhere.
+// A record that a user cannot see appears in no list, count or message. The accounts belong to the user,
+// the user's team, the site's territory and another territory.
 func TestRights_RecordsOfOthers(t *testing.T) {
 	levels := []string{"own", "team", "territory", "all"}
 	var rights []crm.Request
@@ -477,7 +480,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 			req.Ops[0].Cells = append(req.Ops[0].Cells, crm.Input{Field: f, Value: crm.ChoiceValue(level)})
 		}
 		if level == "all" {
-			req.Ops[0].Cells[4].Value = crm.ChoiceValue("none") // else nothing would be kept from him
+			req.Ops[0].Cells[4].Value = crm.ChoiceValue("none") // otherwise no permission would be restricted
 		}
 		rights = append(rights, req)
 	}
@@ -494,7 +497,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 	for _, level := range levels {
 		me[level] = made("user", fmt.Sprintf(`{"name":"me","email":"%s@example.com","roles":["sees %s"],"team":"%s","site":"lisbon"}`, level, level, level))
 	}
-	accounts := map[string]string{} // by what is needed to see it
+	accounts := map[string]string{} // by the access level needed to see the account
 	mark := map[string]string{"own": "zraaaa", "team": "zrbbbb", "territory": "zrcccc", "all": "zrdddd"}
 	for _, level := range levels {
 		mate := made("user", fmt.Sprintf(`{"name":"mate","email":"mate-%s@example.com","team":"%s"}`, level, level))
@@ -521,7 +524,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 			made("favourite", fmt.Sprintf(`{"entity":"account","record":%q,"user":"%s@example.com","owner":%q}`, at, level, me[level]))
 			gone := made("contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q}`, word, level, at))
 			m.do(t, "system", "DELETE", "/api/v1/contact/"+gone, "", 200)
-			m.ask("system", "POST", "/api/v1/contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q,"external_id":"%s %s"}`, word, level, at, word, level)) // is refused
+			m.ask("system", "POST", "/api/v1/contact", fmt.Sprintf(`{"last_name":"%s for %s","account":%q,"external_id":"%s %s"}`, word, level, at, word, level)) // rejected as a duplicate
 		}
 	}
 	shown := regexp.MustCompile(`zr[a-d]{4} for (\w+)`)
@@ -549,7 +552,7 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 				}
 			}
 			if slices.Sort(got); !slices.Equal(got, want) {
-				t.Errorf("%s of who sees %s shows %v, want %v\n%.600s", channel, level, got, want, answer)
+				t.Errorf("%s at access level %s: got %v, want %v\n%.600s", channel, level, got, want, answer)
 			}
 		}
 		for path, want := range map[string]string{
@@ -557,21 +560,21 @@ func TestRights_RecordsOfOthers(t *testing.T) {
 			"/api/v1/account?filter=" + url.QueryEscape(`name.contains("for `+level+`")`):                                                       fmt.Sprintf(`"count":%d`, i+1),
 		} {
 			if _, answer := m.ask(level+"@example.com", "GET", path, ""); !strings.Contains(answer, want) {
-				t.Errorf("%s for who sees %s: no %s in %s", path, level, want, answer)
+				t.Errorf("%s at access level %s: no %s in %s", path, level, want, answer)
 			}
 		}
 		for j, of := range levels {
 			for _, rest := range []string{"", "/history", "/overview", "/annex"} {
 				status, _ := m.ask(level+"@example.com", "GET", "/api/v1/account/"+accounts[level+" "+of]+rest, "")
 				if want := map[bool]int{true: 200, false: 404}[j <= i]; status != want {
-					t.Errorf("account%s of %s for who sees %s: %d, want %d", rest, of, level, status, want)
+					t.Errorf("account%s of %s at access level %s: %d, want %d", rest, of, level, status, want)
 				}
 			}
 		}
 	}
 }
 
-// A customer who serves himself sees what is his and his company's, and asks for help.
+// A self-service customer sees only their own and their company's records, and can open a case.
 func TestRights_Customer(t *testing.T) {
 	m := newRightsSite(t)
 	made := func(actor, entity, fields string) string {
@@ -608,7 +611,7 @@ func TestRights_Customer(t *testing.T) {
 	m.do(t, ana, "GET", "/api/v1/order", "", 404)
 }
 
-// Live updates tell of what somebody sees, and of nothing else.
+// The change stream reports only records that the user can see.
 func TestRights_Changes(t *testing.T) {
 	m := newRightsSite(t)
 	m.do(t, "system", "POST", "/api/v1/territory", `{"code":"osl","name":"Oslo"}`, 201)
@@ -620,11 +623,11 @@ func TestRights_Changes(t *testing.T) {
 	m.do(t, "system", "POST", "/api/v1/lead", `{"last_name":"Near","territory":"lis"}`, 201)
 	m.do(t, "system", "POST", "/api/v1/account", `{"id":"`+acme+`","name":"Near","territory":"lis"}`, 201)
 	if got := ana.next(); !strings.HasPrefix(got, `change {"entity":"account","id":"`+acme) {
-		t.Errorf("the first change told is %s", got)
+		t.Errorf("got first event %s, want the visible account", got)
 	}
 }
 
-// Who sees a record no longer is told that it is gone, and no more; others hear nothing.
+// A user who loses access to a record gets one move-out event and nothing more. Other users get no event.
 func TestRights_ChangesThatTakeAway(t *testing.T) {
 	m := newRightsSite(t)
 	ids := map[string]string{}
@@ -661,19 +664,19 @@ func TestRights_ChangesThatTakeAway(t *testing.T) {
 	m.do(t, "system", "PATCH", "/api/v1/account/"+ids["far"], fmt.Sprintf(`{"owner":%q}`, ids["rui"]), 200)
 	gone("far")
 	if got := rui.next(); !strings.HasPrefix(got, `change {"entity":"account","id":"`+ids["far"]) || strings.Contains(got, "left") {
-		t.Errorf("the first change told to the new owner is %s", got)
+		t.Errorf("new owner: got first event %s, want the reassigned account", got)
 	}
 	m.do(t, "system", "DELETE", "/api/v1/share/"+ids["share"], "", 200)
-	ana.want(`reload {"reason":"what you may see has changed"}`)
+	ana.want(`reload {"reason":"your permissions have changed"}`)
 	ana.want("")
 	m.token = "ana@example.com"
 	ana = m.listen(t, "/api/v1/changes", "")
 	ana.want("ready {}")
 	m.do(t, "ana@example.com", "POST", "/api/v1/emergencies", `{"role":"service","reason":"Rui is ill"}`, 201)
-	ana.want(`reload {"reason":"what you may see has changed"}`)
+	ana.want(`reload {"reason":"your permissions have changed"}`)
 }
 
-// Who is made inactive is out at once, also of what he has begun.
+// Deactivating a user immediately ends their open streams and exports.
 func TestRights_Ended(t *testing.T) {
 	m := newRightsSite(t)
 	m.do(t, "system", "POST", "/api/v1/user", `{"id":"`+acme+`","name":"Ana","email":"ana@example.com","roles":["manager"],"site":"lisbon"}`, 201)
@@ -698,17 +701,17 @@ func TestRights_Ended(t *testing.T) {
 		m.server.ServeHTTP(w, r)
 	}()
 	if rows := strings.Count(w.Body.String(), "\n"); rows == 0 || rows > query.MaxLimit+1 {
-		t.Errorf("%d rows have left", rows)
+		t.Errorf("exported %d rows, want only the first page", rows)
 	}
 	if got := ana.next(); !strings.HasPrefix(got, `ended {"code":"unauthorized"`) {
-		t.Errorf("the stream tells %s", got)
+		t.Errorf("got event %s, want ended", got)
 	}
 	if got := ana.next(); got != "" {
-		t.Errorf("the stream goes on with %s", got)
+		t.Errorf("got event %s, want the end of the stream", got)
 	}
 }
 
-// interrupted calls by when the first bytes have been written.
+// interrupted calls afterWrite once, after the first write.
 type interrupted struct {
 	patient
 	by func()
@@ -724,7 +727,7 @@ func (w *interrupted) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// What is about the node itself, or tells of all records at once, is for who has all rights.
+// Routes that operate the node or expose all records require all permissions.
 func TestRights_TheNodeItself(t *testing.T) {
 	m := newRightsSite(t)
 	for _, role := range []string{"sales", "admin"} {

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// It is noon of Saturday, 2026-11-21, in London, and 21:00 in Tokyo.
+// The test clock is at noon on Saturday, 2026-11-21, in London, which is 21:00 in Tokyo.
 func TestAgenda(t *testing.T) {
 	s := newSite(t, nil)
 	office := s.mustCreate(t, "calendar", api.Fields{"name": "London", "hours": "Mon-Fri 09:00-17:00", "time_zone": "Europe/London"}).Item.ID
@@ -65,14 +65,14 @@ func TestAgenda(t *testing.T) {
 		t.Errorf("an unknown user: %v", err)
 	}
 	if item, _, err := s.client.Get(t.Context(), "user", ana, client.Asked{}); err != nil || item.Text("clock_changes") != "+09:00" {
-		t.Errorf("how the clocks change where Ana is: %q, %v", item.Text("clock_changes"), err)
+		t.Errorf("got clock_changes %q, %v, want +09:00", item.Text("clock_changes"), err)
 	}
 	if _, err := s.client.Create(t.Context(), "calendar", api.Fields{"name": "Mars", "time_zone": "Mars/Phobos"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("an unknown time zone: %v", err)
 	}
 }
 
-// Who has left undone more than an agenda holds still sees what is due today.
+// Items due today are listed even if there are more overdue items than the agenda's limit.
 func TestAgenda_ShowsTodayWhateverIsLate(t *testing.T) {
 	s := newSite(t, nil)
 	for day, subject := range map[string]string{"2025-01-01": "Old", "2026-11-21": "Today"} {
@@ -87,11 +87,11 @@ func TestAgenda_ShowsTodayWhateverIsLate(t *testing.T) {
 	found, err := s.client.Agenda(t.Context(), "", "", 0)
 	must(t, err)
 	if len(found) != maxAgenda+1 || found[maxAgenda].Title != "Today" {
-		t.Errorf("%d on the agenda, the last one is %+v", len(found), found[len(found)-1])
+		t.Errorf("got %d items ending with %+v, want today's task last", len(found), found[len(found)-1])
 	}
 }
 
-// What was done long ago, and what is no task, is not read for an agenda of everybody.
+// An agenda for all users does not scan completed tasks or other activities.
 func TestAgenda_ReadsWhatIsOpen(t *testing.T) {
 	s := newSite(t, nil)
 	e := schemaOf(t, s).Entity("activity")
@@ -99,7 +99,7 @@ func TestAgenda_ReadsWhatIsOpen(t *testing.T) {
 	for i := range 3000 {
 		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.NewRecordID(noon, rand.Reader)}
 		fields := map[string]string{"kind": "email", "at": "2026-01-01T00:00:00Z"}
-		if i%3 > 0 { // two of three are tasks, of which one in a hundred is open
+		if i%3 > 0 { // two thirds are tasks, and a few of those are open
 			fields = map[string]string{"kind": "task", "at": "2026-01-01T00:00:00Z", "due_date": "2026-10-01", "remind_at": "2026-10-01T00:00:00Z", "done": "true"}
 		}
 		switch i % 600 {
@@ -122,9 +122,9 @@ func TestAgenda_ReadsWhatIsOpen(t *testing.T) {
 	found, err := app.Query(t.Context(), c, func(rd *app.Reader) (api.Items[api.Duty], error) { return sales.Agenda(rd, sales.AgendaInput{}) })
 	must(t, err)
 	if len(found.Items) != 20 || c.Scanned > 40 {
-		t.Errorf("%d duties found in %d records; want 10 tasks and 10 reminders in about as many", len(found.Items), c.Scanned)
+		t.Errorf("got %d items after scanning %d records, want 20 after scanning at most 40", len(found.Items), c.Scanned)
 	}
 }
 
-// maxAgenda is how many late items of one kind an agenda has.
+// maxAgenda is the maximum number of overdue items of one kind in an agenda.
 const maxAgenda = 200

@@ -11,14 +11,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Fixed records of the scenarios.
+// Fixed record IDs used by the scenarios.
 const (
 	acme  = "01900000-0000-7000-8000-000000000001"
 	lines = "01900000-0000-7000-8000-000000000002"
 	none  = "01900000-0000-7000-8000-0000000000ff"
 )
 
-// A scenario is one request and what its answer must be.
+// A scenario is one request and its expected response.
 type scenario struct {
 	name         string
 	method, path string
@@ -26,9 +26,9 @@ type scenario struct {
 	body         string
 	anonymous    bool
 	status       int
-	code         string            // of the problem; "" expects none
-	want         []string          // pieces of the body
-	wantHeader   map[string]string // "" demands only that it is there
+	code         string            // expected error code; "": not checked
+	want         []string          // expected substrings of the body
+	wantHeader   map[string]string // "" only requires the header to be present
 	notWant      []string
 }
 
@@ -107,7 +107,7 @@ func TestRecords(t *testing.T) {
 		{name: "get unknown parameter", method: "GET", path: one + "?feilds=name", status: 400, code: "invalid", want: []string{`did you mean \"fields\"`}},
 		{name: "get parameter twice", method: "GET", path: one + "?fields=name&fields=tags", status: 400, code: "invalid"},
 		{name: "get expand no link", method: "GET", path: one + "?expand=name", status: 400, code: "invalid"},
-		{name: "get bad id", method: "GET", path: "/api/v1/account/7", status: 400, code: "invalid", want: []string{"record id"}},
+		{name: "get bad id", method: "GET", path: "/api/v1/account/7", status: 400, code: "invalid", want: []string{"record ID"}},
 		{name: "get absent", method: "GET", path: "/api/v1/account/" + none, status: 404, code: "not_found"},
 		{name: "get unknown entity", method: "GET", path: "/api/v1/acount/" + acme, status: 404, code: "unknown_entity", want: []string{`did you mean \"account\"`}},
 		{name: "create again", method: "POST", path: "/api/v1/account", body: `{"id":"` + acme + `","name":"B"}`, status: 409, code: "already_exists", want: []string{`"outcome":{"kind":"rejected"`}},
@@ -116,16 +116,16 @@ func TestRecords(t *testing.T) {
 		{name: "create wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","number_of_employees":"many"}`, status: 400, code: "invalid", want: []string{`"item":"number_of_employees"`}},
 		{name: "create system field", method: "POST", path: "/api/v1/account", body: `{"name":"B","created_at":"2020-01-01T00:00:00Z"}`, status: 400, code: "read_only_field"},
 		{name: "create bad id", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":"x"}`, status: 400, code: "invalid"},
-		{name: "create id of wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":5}`, status: 400, code: "invalid", want: []string{"want a text"}},
+		{name: "create id of wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":5}`, status: 400, code: "invalid", want: []string{"must be a string"}},
 		{name: "create unknown entity", method: "POST", path: "/api/v1/accounts", body: `{}`, status: 404, code: "unknown_entity"},
 		{name: "create missing link", method: "POST", path: "/api/v1/contact", body: `{"last_name":"X","account":"` + none + `"}`, status: 404, code: "not_found"},
 		{name: "patch", method: "PATCH", path: one, body: `{"rating":"hot","number_of_employees":null}`, status: 200, want: []string{`"rating":"hot"`}, notWant: []string{"number_of_employees"}},
-		{name: "patch any token", method: "PATCH", path: one, header: map[string]string{"If-Match": "*"}, body: `{"rating":"cold"}`, status: 200},
-		{name: "patch weak token", method: "PATCH", path: one, header: map[string]string{"If-Match": `W/"10-99"`}, body: `{"rating":"warm"}`, status: 200},
-		{name: "patch malformed token", method: "PATCH", path: one, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "is not a record token"}},
-		{name: "patch bad token", method: "PATCH", path: one, header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`, status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
+		{name: "patch any version", method: "PATCH", path: one, header: map[string]string{"If-Match": "*"}, body: `{"rating":"cold"}`, status: 200},
+		{name: "patch weak ETag", method: "PATCH", path: one, header: map[string]string{"If-Match": `W/"10-99"`}, body: `{"rating":"warm"}`, status: 200},
+		{name: "patch malformed version", method: "PATCH", path: one, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "is not a record version"}},
+		{name: "patch bad version", method: "PATCH", path: one, header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`, status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
 		{name: "patch set", method: "PATCH", path: one, body: `{"tags":{"add":["green"],"remove":["red"]}}`, status: 200, want: []string{`"tags":["blue","green"]`}},
-		{name: "patch set wrongly", method: "PATCH", path: one, body: `{"tags":{"ad":["green"]}}`, status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
+		{name: "patch set with unknown operation", method: "PATCH", path: one, body: `{"tags":{"ad":["green"]}}`, status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
 		{name: "patch nothing", method: "PATCH", path: one, body: `{}`, status: 400, code: "invalid"},
 		{name: "patch empty delta", method: "PATCH", path: one, body: `{"tags":{}}`, status: 400, code: "invalid"},
 		{name: "patch id", method: "PATCH", path: one, body: `{"id":"` + none + `"}`, status: 400, code: "read_only_field"},
@@ -137,7 +137,7 @@ func TestRecords(t *testing.T) {
 		{name: "restore", method: "POST", path: one + "/restore", status: 200, want: []string{`"tags":["blue","green"]`}},
 		{name: "get restored", method: "GET", path: one, status: 200},
 		{name: "wait", method: "PATCH", path: one + "?wait=decided&timeout=1s", body: `{"rating":"hot"}`, status: 200, want: []string{`"saved":"everywhere"`}},
-		{name: "wait for what", method: "PATCH", path: one + "?wait=forever", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
+		{name: "unknown wait value", method: "PATCH", path: one + "?wait=forever", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
 		{name: "wait too long", method: "PATCH", path: one + "?wait=decided&timeout=1h", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
 	} {
 		s.run(t, sc)
@@ -151,7 +151,7 @@ func TestConditionalGet(t *testing.T) {
 	tag := `"` + made.Item.Token + `"`
 	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": tag}, status: 304, wantHeader: map[string]string{"ETag": tag, api.HeaderMark: ""}})
 	s.run(t, scenario{name: "changed", method: "GET", path: path, header: map[string]string{"If-None-Match": `"10-1"`}, status: 200, wantHeader: map[string]string{"ETag": tag}})
-	s.run(t, scenario{name: "expanded has no tag", method: "GET", path: path + "?expand=owner", header: map[string]string{"If-None-Match": tag}, status: 200})
+	s.run(t, scenario{name: "expanded has no ETag", method: "GET", path: path + "?expand=owner", header: map[string]string{"If-None-Match": tag}, status: 200})
 }
 
 func TestList(t *testing.T) {
@@ -176,7 +176,7 @@ func TestList(t *testing.T) {
 		{name: "bad query", method: "GET", path: "/api/v1/account?filter=%zz", status: 400, code: "invalid"},
 		{name: "unknown entity", method: "GET", path: "/api/v1/acounts", status: 404, code: "unknown_entity"},
 		{name: "system entity", method: "GET", path: "/api/v1/territory", status: 200, want: []string{`"code":"lis"`}},
-		{name: "moved names", method: "GET", path: "/api/v1/field?limit=1", status: 200, want: []string{`"_entity":"field","token":"`, `"entity":`}},
+		{name: "reserved keys get a prefix", method: "GET", path: "/api/v1/field?limit=1", status: 200, want: []string{`"_entity":"field","token":"`, `"entity":`}},
 		{name: "search", method: "GET", path: "/api/v1/search?q=acc+6", status: 200, want: []string{`"entity":"account","title":"Account 6","token":"`}},
 		{name: "search within", method: "GET", path: "/api/v1/search?q=ana&entity=account,contact", status: 200, want: []string{`{"items":[]}`}},
 		{name: "search nothing", method: "GET", path: "/api/v1/search?q=...", status: 400, code: "invalid"},
@@ -185,7 +185,7 @@ func TestList(t *testing.T) {
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=account&group=owner.name&measure=count,sum(number_of_employees)+as+staff", status: 200,
 			want: []string{`{"columns":[{"name":"owner.name","kind":"text"},{"name":"count","kind":"integer"},{"name":"staff","kind":"integer"}]`, `"rows":[["Ana Reis",7,21]]`, `"totals":[null,7,21]`, `"scanned":7,"mixed":0}`}},
 		{name: "report by month", method: "GET", path: "/api/v1/reports?entity=account&group=created_at:month", status: 200, want: []string{`"bucket":"month"`, `"rows":[["2026-11-01",7]]`}},
-		{name: "report of nothing", method: "GET", path: "/api/v1/reports", status: 400, code: "invalid"},
+		{name: "report without entity", method: "GET", path: "/api/v1/reports", status: 400, code: "invalid"},
 		{name: "report with bad expand", method: "GET", path: "/api/v1/reports?entity=account&expand=owner", status: 400, code: "invalid"},
 		{name: "report with bad group", method: "GET", path: "/api/v1/reports?entity=account&group=nme", status: 400, code: "unknown_field"},
 		{name: "report with bad measure", method: "GET", path: "/api/v1/reports?entity=account&measure=sum(name)", status: 400, code: "invalid"},
@@ -204,12 +204,12 @@ func TestBodies(t *testing.T) {
 	post("list", `[]`, 400, "invalid")
 	post("empty", ``, 400, "invalid")
 	post("trailing", `{"name":"A"} {}`, 400, "invalid")
-	post("twice", `{"name":"A","name":"B"}`, 400, "invalid")
-	post("twice in another case", `{"name":"A","NAME":"B"}`, 400, "invalid")
-	post("twice escaped", `{"name":"A","n\u0061me":"B"}`, 400, "invalid")
-	post("twice inside", `{"name":"A","billing_address":{"city":"a","city":"b"}}`, 400, "invalid")
-	post("half a surrogate", `{"name":"\ud800"}`, 400, "invalid")
-	post("whole surrogates", `{"name":"\ud83d\ude00"}`, 201, "")
+	post("duplicate key", `{"name":"A","name":"B"}`, 400, "invalid")
+	post("duplicate key in another case", `{"name":"A","NAME":"B"}`, 400, "invalid")
+	post("duplicate key with escapes", `{"name":"A","n\u0061me":"B"}`, 400, "invalid")
+	post("nested duplicate key", `{"name":"A","billing_address":{"city":"a","city":"b"}}`, 400, "invalid")
+	post("unpaired surrogate", `{"name":"\ud800"}`, 400, "invalid")
+	post("surrogate pair", `{"name":"\ud83d\ude00"}`, 201, "")
 	post("not UTF-8", "{\"name\":\"\xff\"}", 400, "invalid")
 	post("control", `{"name":"a\u0000b"}`, 400, "invalid")
 	post("too deep", `{"name":`+strings.Repeat("[", 20)+strings.Repeat("]", 20)+`}`, 400, "invalid")
@@ -217,7 +217,7 @@ func TestBodies(t *testing.T) {
 	post("too large", `{"name":"`+strings.Repeat("a", api.MaxBody)+`"}`, 413, "too_large")
 	post("value too large", `{"name":"`+strings.Repeat("a", 300)+`"}`, 413, "too_large")
 	post("mutation too large", `{"name":"a","description":"`+strings.Repeat("a", 32<<10)+`","legal_name":"`+strings.Repeat("b", 32<<10)+`"}`, 413, "too_large")
-	s.run(t, scenario{name: "not JSON by its type", method: "POST", path: "/api/v1/account", header: map[string]string{"Content-Type": "text/csv"}, body: "name\nA", status: 415, code: "unsupported_media_type"})
+	s.run(t, scenario{name: "wrong content type", method: "POST", path: "/api/v1/account", header: map[string]string{"Content-Type": "text/csv"}, body: "name\nA", status: 415, code: "unsupported_media_type"})
 	s.run(t, scenario{name: "type with parameter", method: "POST", path: "/api/v1/account", header: map[string]string{"Content-Type": "application/json; charset=utf-8"}, body: `{"name":"A"}`, status: 201})
 }
 
@@ -230,17 +230,17 @@ func TestAccess(t *testing.T) {
 		{name: "wrong token", method: "GET", path: account, anonymous: true, header: map[string]string{"Authorization": "Bearer tp_" + strings.Repeat("A", 43)}, status: 401, code: "unauthorized", want: []string{"auth/token_unknown"}, notWant: []string{"AAAA"}},
 		{name: "livez is open", method: "GET", path: "/livez", anonymous: true, status: 200},
 		{name: "readyz is open", method: "GET", path: "/readyz", anonymous: true, status: 200},
-		{name: "metrics are not", method: "GET", path: "/metrics", anonymous: true, status: 401, code: "unauthorized"},
+		{name: "metrics require a token", method: "GET", path: "/metrics", anonymous: true, status: 401, code: "unauthorized"},
 		{name: "metrics", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_http_requests_in_flight", `route="/api/v1/{entity}"`}},
-		{name: "openapi is not", method: "GET", path: "/openapi.json", anonymous: true, status: 401, code: "unauthorized"},
-		{name: "another site's page", method: "POST", path: account, header: map[string]string{"Sec-Fetch-Site": "cross-site"}, body: `{"name":"A"}`, status: 403, code: "forbidden"},
-		{name: "no path", method: "GET", path: "/api/v2/account", status: 404, code: "not_found"},
+		{name: "openapi requires a token", method: "GET", path: "/openapi.json", anonymous: true, status: 401, code: "unauthorized"},
+		{name: "cross-origin write", method: "POST", path: account, header: map[string]string{"Sec-Fetch-Site": "cross-site"}, body: `{"name":"A"}`, status: 403, code: "forbidden"},
+		{name: "unknown path", method: "GET", path: "/api/v2/account", status: 404, code: "not_found"},
 		{name: "root", method: "GET", path: "/", status: 404, code: "not_found"},
 		{name: "trailing slash", method: "GET", path: account + "/", status: 404, code: "not_found"},
-		{name: "no method", method: "PUT", path: account, status: 405, code: "method_not_allowed", wantHeader: map[string]string{"Allow": "GET, POST"}},
-		{name: "no method either", method: "DELETE", path: "/api/v1/status", status: 405, code: "method_not_allowed"},
+		{name: "unsupported method", method: "PUT", path: account, status: 405, code: "method_not_allowed", wantHeader: map[string]string{"Allow": "GET, POST"}},
+		{name: "unsupported method on a fixed path", method: "DELETE", path: "/api/v1/status", status: 405, code: "method_not_allowed"},
 		{name: "own request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "abc-1.2"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: "abc-1.2"}},
-		{name: "unfit request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "a b"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: ""}, notWant: []string{"a b"}},
+		{name: "invalid request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "a b"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: ""}, notWant: []string{"a b"}},
 	} {
 		s.run(t, sc)
 	}

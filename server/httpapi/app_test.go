@@ -6,7 +6,7 @@ import (
 	"testing/fstest"
 )
 
-// appFiles are an app as vite makes it.
+// appFiles returns files laid out like a Vite build.
 func appFiles() fstest.MapFS {
 	return fstest.MapFS{
 		"index.html":         {Data: []byte(`<meta name="style-nonce" content="{nonce}">`)},
@@ -21,17 +21,17 @@ func TestApp(t *testing.T) {
 	brotli := map[string]string{"Accept-Encoding": "gzip, deflate, br, zstd"}
 	for _, sc := range []scenario{
 		{name: "start", path: "/app/", status: 200, want: page, wantHeader: map[string]string{"Cache-Control": "no-cache", "Content-Type": "text/html; charset=utf-8"}},
-		{name: "address without a path", path: "/", status: 200, want: page},
+		{name: "root path", path: "/", status: 200, want: page},
 		{name: "page of the app", path: "/app/account/" + acme, status: 200, want: page},
 		{name: "file", path: "/app/icon.svg", status: 200, want: []string{"<svg/>"}, wantHeader: map[string]string{"Cache-Control": "no-cache", "Content-Type": "image/svg+xml"}},
-		{name: "named by content", path: "/app/assets/index-1a.js", status: 200, want: []string{"start()"},
+		{name: "hashed asset", path: "/app/assets/index-1a.js", status: 200, want: []string{"start()"},
 			wantHeader: map[string]string{"Cache-Control": "public, max-age=31536000, immutable", "Content-Type": "text/javascript; charset=utf-8", "Vary": "Accept-Encoding"}},
 		{name: "compressed", path: "/app/assets/index-1a.js", header: brotli, status: 200, want: []string{"short"},
 			wantHeader: map[string]string{"Content-Encoding": "br", "Content-Type": "text/javascript; charset=utf-8", "Vary": "Accept-Encoding"}},
-		{name: "file of an older app", path: "/app/assets/index-0f.js", status: 404, code: "not_found", want: []string{"load the page anew"}},
+		{name: "file of an older app", path: "/app/assets/index-0f.js", status: 404, code: "not_found", want: []string{"reload the page"}},
 		{name: "unknown path of the portal's API", path: "/portal/api/v1/account/1/history", status: 404, code: "not_found"},
-		{name: "above the app", path: "/app/%2e%2e/app.go", status: 404, code: "not_found"},
-		{name: "above the app, hidden", path: "/app/..%2f..%2fetc/passwd.txt", status: 404, code: "not_found"},
+		{name: "path traversal", path: "/app/%2e%2e/app.go", status: 404, code: "not_found"},
+		{name: "path traversal with escaped slashes", path: "/app/..%2f..%2fetc/passwd.txt", status: 404, code: "not_found"},
 		{name: "directory", path: "/app/assets", status: 200, want: page},
 	} {
 		sc.method, sc.anonymous = "GET", true
@@ -39,7 +39,7 @@ func TestApp(t *testing.T) {
 	}
 }
 
-// TestApp_Policy: only style sheets that bear the page's word count, and only of that page.
+// The Content-Security-Policy allows style sheets by nonce, and only for the HTML page.
 func TestApp_Policy(t *testing.T) {
 	s := newSite(t, func(cfg *setup) { cfg.Web, cfg.Core.Rand = appFiles(), constant{} })
 	for path, want := range map[string]string{
@@ -56,5 +56,5 @@ func TestApp_Policy(t *testing.T) {
 
 func TestApp_NotBuilt(t *testing.T) {
 	s := newSite(t, func(cfg *setup) { cfg.Web = fstest.MapFS{".keep": {}} })
-	s.run(t, scenario{name: "start", method: "GET", path: "/app/", anonymous: true, status: 404, code: "not_found", want: []string{"built without the browser app"}})
+	s.run(t, scenario{name: "start", method: "GET", path: "/app/", anonymous: true, status: 404, code: "not_found", want: []string{"built without the web app"}})
 }

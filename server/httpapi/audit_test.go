@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
-// idIn is the id of the record that an edit has made.
+// createdID returns the record ID in the response to an edit.
 func idIn(t *testing.T, answer string) string {
 	t.Helper()
 	var made api.Written
@@ -23,7 +23,7 @@ func idIn(t *testing.T, answer string) string {
 	return rec.ID
 }
 
-// Who may look after others reads what they saw and did, once each, and nobody else does.
+// Only roles with audit permission can read the audit log, which lists each read and edit once.
 func TestAudit(t *testing.T) {
 	d := newDoor(t)
 	d.log = openAudit(t, t.TempDir())
@@ -38,7 +38,7 @@ func TestAudit(t *testing.T) {
 	v.want(t, "GET", "/api/v1/session", "", 200, "")
 	v.want(t, "DELETE", "/api/v1/product/"+account, "", 404, "")
 	v.want(t, "GET", "/api/v1/export?entity=contact", "", 200, "")
-	must(t, d.log.Write(audit.Entry{Time: d.clock(), Actor: "system", Action: "test"})) // what was added is on the disk
+	must(t, d.log.Write(audit.Entry{Time: d.clock(), Actor: "system", Action: "test"})) // flushes the earlier entries to disk
 
 	for who, want := range map[string]int{"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200, "customer:" + account: 403, "connector:erp": 404} {
 		if !strings.Contains(who, ":") {
@@ -46,7 +46,7 @@ func TestAudit(t *testing.T) {
 		}
 		for _, path := range []string{"/api/v1/audit", "/api/v1/audit/verify", "/api/v1/audit/export"} {
 			status, answer := d.ask(who, "GET", path, "")
-			if want == 200 && path != "/api/v1/audit" { // this node cannot verify, and a token is no fresh proof
+			if want == 200 && path != "/api/v1/audit" { // this node cannot verify, and a token does not count as a recent sign-in
 				want := map[string]string{"/api/v1/audit/verify": "not_found", "/api/v1/audit/export": "step_up_required"}[path]
 				if !strings.Contains(answer, want) {
 					t.Errorf("%s %s: %s", who, path, answer)
@@ -74,9 +74,9 @@ func TestAudit(t *testing.T) {
 	if len(got) < len(want) || !slices.Equal(got[:4], want[:4]) || !slices.Contains(got, want[4]) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	seen := deeds("kind=look&action=open&record=" + account) // who has read here that she has seen it has seen it, too
+	seen := deeds("kind=look&action=open&record=" + account) // filter by action, because reading the audit log also counts as viewing the record
 	if len(seen.Items) != 1 || seen.Items[0].Actor != "ana@example.com" {
-		t.Errorf("who has seen it: %+v", seen)
+		t.Errorf("got read events %+v, want one by ana", seen)
 	}
 	first := deeds("limit=2")
 	if second := deeds(fmt.Sprintf("limit=2&before=%d", first.Next)); len(first.Items) != 2 || second.Items[0].Number >= first.Items[1].Number {
@@ -93,7 +93,7 @@ func TestAudit(t *testing.T) {
 	}
 }
 
-// It is said which right lets somebody do something with a record, and which does not.
+// The API explains which permission allows or denies each action on a record.
 func TestExplainRights(t *testing.T) {
 	d := newDoor(t)
 	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"team":"north"}`, 200)
@@ -101,11 +101,11 @@ func TestExplainRights(t *testing.T) {
 	account := func(body string) string { return idIn(t, d.do(t, "system", "POST", "/api/v1/account", body, 201)) }
 	for name, c := range map[string]struct {
 		user, record string
-		want         string // why he may, or may not, read, edit, delete and reveal
+		want         string // the basis for read, edit, delete and reveal
 	}{
-		"his own":            {d.ana, account(`{"name":"A","owner":"` + d.ana + `"}`), "own own own none"},
-		"of nobody":          {d.ana, account(`{"name":"B","territory":"lis"}`), "territory beyond beyond none"},
-		"an administrator's": {d.rui, account(`{"name":"C"}`), "all all all all"},
+		"owned by the user": {d.ana, account(`{"name":"A","owner":"` + d.ana + `"}`), "own own own none"},
+		"unowned":           {d.ana, account(`{"name":"B","territory":"lis"}`), "territory beyond beyond none"},
+		"administrator":     {d.rui, account(`{"name":"C"}`), "all all all all"},
 	} {
 		var got access.Explanation
 		must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/user/"+c.user+"/rights?entity=account&record="+c.record, "", 200)), &got))
@@ -140,7 +140,7 @@ func TestSignIns(t *testing.T) {
 	}
 }
 
-// What of an administrator's work is somebody's stands in his session.
+// The session lists the user's administrative privileges.
 func TestSession_May(t *testing.T) {
 	d := newDoor(t)
 	for name, want := range map[string]string{"ana": "", "rui": `"may":["administer","audit","approve","erase"]`} {

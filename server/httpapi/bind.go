@@ -33,16 +33,16 @@ import (
 type binder struct {
 	params []param
 	query  []string     // names of the query parameters
-	body   reflect.Type // nil: none
+	body   reflect.Type // nil if the route takes no body
 	field  reflect.StructField
 }
 
 type param struct {
 	in, name string
-	field    reflect.StructField // Index starts at the input
+	field    reflect.StructField // Index is relative to the input struct
 	required bool
 	enum     []string
-	min, max int64 // of an integer
+	min, max int64 // bounds of an integer parameter
 }
 
 var readerType = reflect.TypeFor[io.Reader]()
@@ -128,8 +128,8 @@ func (b *binder) bind(x *exchange, into reflect.Value) error {
 	return decodeObject(members, into.FieldByIndex(b.field.Index))
 }
 
-// readQuery refuses unknown parameters, because a misspelled one would be ignored silently. It
-// sets how long an edit waits.
+// readQuery parses the query string and sets how long an edit waits for its outcome. It rejects unknown
+// parameters, so that a misspelled one is not silently ignored.
 func (b *binder) readQuery(x *exchange) (url.Values, error) {
 	if x.r.URL.RawQuery == "" {
 		return nil, nil
@@ -147,10 +147,10 @@ func (b *binder) readQuery(x *exchange) (url.Values, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !slices.Contains(known, name) {
-			return nil, app.Invalid(app.Truncate(name), "no such parameter%s", query.Suggest(name, known))
+			return nil, app.Invalid(app.Truncate(name), "unknown parameter%s", query.Suggest(name, known))
 		}
 		if len(values[name]) > 1 {
-			return nil, app.Invalid(name, "given more than once")
+			return nil, app.Invalid(name, "this parameter must not be repeated")
 		}
 	}
 	return values, nil
@@ -179,13 +179,13 @@ func (p *param) set(v reflect.Value, text string) (err error) {
 		n, err := strconv.ParseInt(text, 10, 64)
 		switch {
 		case (err != nil || n < p.min) && p.max == math.MaxInt64:
-			return invalid(fmt.Sprintf("a whole number of at least %d", p.min))
+			return invalid(fmt.Sprintf("an integer of at least %d", p.min))
 		case err != nil || n < p.min || n > p.max:
-			return invalid(fmt.Sprintf("a whole number from %d to %d", p.min, p.max))
+			return invalid(fmt.Sprintf("an integer from %d to %d", p.min, p.max))
 		case v.CanInt():
 			v.SetInt(n)
 		case v.OverflowUint(uint64(n)):
-			return invalid("a number of that size")
+			return invalid("in the allowed range")
 		default:
 			v.SetUint(uint64(n))
 		}
@@ -193,29 +193,29 @@ func (p *param) set(v reflect.Value, text string) (err error) {
 	return err
 }
 
-// defaultWait is how long an edit waits for the masters if the request names no timeout.
+// defaultWait is how long an edit waits for the masters if the request has no timeout parameter.
 const defaultWait = 5 * time.Second
 
-// parseWait returns how long an edit waits for its outcome; 0 is not at all.
+// parseWait returns how long an edit waits for its outcome, or 0 if it does not wait.
 func parseWait(wait, timeout string) (time.Duration, error) {
 	switch {
 	case wait == "" && timeout == "":
 		return 0, nil
 	case wait != "decided":
-		return 0, app.Invalid("wait", "%q is not known; wait=decided waits for the masters", app.Truncate(wait))
+		return 0, app.Invalid("wait", "unknown value %q; use wait=decided to wait for the masters", app.Truncate(wait))
 	case timeout == "":
 		return defaultWait, nil
 	}
 	d, err := time.ParseDuration(timeout)
 	if err != nil || d <= 0 || d > api.MaxWait {
-		return 0, app.Invalid("timeout", "%q is not a time such as 5s, and at most %s", app.Truncate(timeout), api.MaxWait)
+		return 0, app.Invalid("timeout", "%q is not a valid timeout; use a duration such as 5s, up to %s", app.Truncate(timeout), api.MaxWait)
 	}
 	return d, nil
 }
 
-// decodeObject fills a struct or a map. Unlike encoding/json it matches names exactly, refuses
-// unknown ones, and says where in the body an error is. The values of a map of any stay JSON, so
-// that no number is rounded.
+// decodeObject decodes members into a struct or a map. Unlike encoding/json, it matches names exactly,
+// rejects unknown ones, and reports the position of an error in the body. Values of type any are kept as
+// raw JSON, so that no number is rounded.
 func decodeObject(members []member, into reflect.Value) error {
 	t := into.Type()
 	if t.Kind() == reflect.Map {
@@ -233,7 +233,7 @@ func decodeObject(members []member, into reflect.Value) error {
 	for _, m := range members {
 		f, ok := fields[m.name]
 		if !ok {
-			return &crm.Error{Code: crm.CodeUnknownField, Item: app.Truncate(m.name), Message: "no such member" + query.Suggest(m.name, slices.Sorted(maps.Keys(fields)))}
+			return &crm.Error{Code: crm.CodeUnknownField, Item: app.Truncate(m.name), Message: "unknown property" + query.Suggest(m.name, slices.Sorted(maps.Keys(fields)))}
 		}
 		if digits := bytes.Trim(m.raw, `"`); strings.HasSuffix(f.Tag.Get("json"), ",string") && len(digits) > 0 {
 			m.raw = digits
@@ -245,9 +245,9 @@ func decodeObject(members []member, into reflect.Value) error {
 	return nil
 }
 
-// decode fills one value. item names it in errors.
+// decode decodes one value. item is its name in error messages.
 func decode(item string, raw json.RawMessage, into reflect.Value) error {
-	invalid := func() error { return app.Invalid(app.Truncate(item), "want %s", wanted(into.Type())) }
+	invalid := func() error { return app.Invalid(app.Truncate(item), "must be %s", wanted(into.Type())) }
 	switch v := into.Addr().Interface().(type) {
 	case *any:
 		*v = raw
@@ -261,7 +261,7 @@ func decode(item string, raw json.RawMessage, into reflect.Value) error {
 		return v.UnmarshalJSON(raw)
 	}
 	switch kind := into.Kind(); {
-	case raw[0] == 'n' && kind == reflect.Pointer: // not a list: without it, a request may select everything
+	case raw[0] == 'n' && kind == reflect.Pointer: // not for slices: a request with a missing list may select everything
 		return nil
 	case kind == reflect.Pointer:
 		into.Set(reflect.New(into.Type().Elem()))
@@ -294,13 +294,13 @@ func decode(item string, raw json.RawMessage, into reflect.Value) error {
 func wanted(t reflect.Type) string {
 	switch t {
 	case reflect.TypeFor[api.Duration]():
-		return `a time such as "10s"`
+		return `a duration such as "10s"`
 	case reflect.TypeFor[time.Time]():
-		return "a time such as 2026-03-02T15:04:05Z"
+		return "a timestamp such as 2026-03-02T15:04:05Z"
 	}
 	switch t.Kind() {
 	case reflect.String:
-		return "a text"
+		return "a string"
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Float64:
@@ -310,12 +310,12 @@ func wanted(t reflect.Type) string {
 	case reflect.Struct, reflect.Map:
 		return "a JSON object"
 	}
-	return "a whole number"
+	return "an integer"
 }
 
 var fieldCache sync.Map // reflect.Type → map[string]reflect.StructField
 
-// jsonFields returns the fields of a struct by their names in JSON.
+// jsonFields returns the fields of a struct by JSON name.
 func jsonFields(t reflect.Type) map[string]reflect.StructField {
 	if fields, ok := fieldCache.Load(t); ok {
 		return fields.(map[string]reflect.StructField)

@@ -15,15 +15,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A member is one name and value of a JSON object, in the order of the text.
+// A member is one name-value pair of a JSON object.
 type member struct {
 	name string
 	raw  json.RawMessage
 }
 
-// readObject reads the request's body as one JSON object. It refuses what JSON
-// readers disagree on: text that is not UTF-8, names given twice in any case,
-// half surrogates, anything after the object.
+// readObject reads the request body as one JSON object and returns its members in order. It rejects input
+// that JSON parsers disagree on: invalid UTF-8, duplicate names (ignoring case), unpaired surrogates and
+// trailing data.
 func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
 	if ct := r.Header.Get("Content-Type"); ct != "" {
 		if media, _, err := mime.ParseMediaType(ct); err != nil || media != "application/json" {
@@ -33,30 +33,30 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, api.MaxBody))
 	if err != nil {
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("more than %d bytes", api.MaxBody)}
+			return nil, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("exceeds the limit of %d bytes", api.MaxBody)}
 		}
-		return nil, app.Invalid("body", "could not be read to its end: %v", err)
+		return nil, app.Invalid("body", "cannot read the request body: %v", err)
 	}
 	return parseObject(body)
 }
 
 func parseObject(body []byte) ([]member, error) {
 	if !utf8.Valid(body) {
-		return nil, app.Invalid("body", "not UTF-8")
+		return nil, app.Invalid("body", "must be valid UTF-8")
 	}
 	if !json.Valid(body) {
-		return nil, app.Invalid("body", "not one JSON value: %v", json.Unmarshal(body, new(json.RawMessage)))
+		return nil, app.Invalid("body", "invalid JSON: %v", json.Unmarshal(body, new(json.RawMessage)))
 	}
 	w := walker{text: body}
 	w.space()
 	if body[w.at] != '{' {
-		return nil, app.Invalid("body", "want a JSON object")
+		return nil, app.Invalid("body", "must be a JSON object")
 	}
 	return w.object(1)
 }
 
-// A walker goes through text that json.Valid accepted, so that what it expects
-// is there; it judges only what json.Valid does not.
+// A jsonWalker scans text that json.Valid has accepted, so it can assume correct syntax. It checks only
+// what json.Valid does not.
 type walker struct {
 	text []byte
 	at   int
@@ -70,7 +70,7 @@ func (w *walker) space() {
 
 func (w *walker) object(depth int) ([]member, error) {
 	if depth > api.MaxDepth {
-		return nil, app.Invalid("body", "objects and lists are nested more than %d deep", api.MaxDepth)
+		return nil, app.Invalid("body", "objects and lists are nested more than %d levels deep", api.MaxDepth)
 	}
 	var out []member
 	seen := map[string]bool{}
@@ -85,7 +85,7 @@ func (w *walker) object(depth int) ([]member, error) {
 			return nil, err
 		}
 		if folded := strings.ToLower(name); seen[folded] {
-			return nil, app.Invalid(name, "named twice in one object")
+			return nil, app.Invalid(name, "duplicate key in a JSON object")
 		} else {
 			seen[folded] = true
 		}
@@ -107,7 +107,7 @@ func (w *walker) object(depth int) ([]member, error) {
 
 func (w *walker) list(depth int) error {
 	if depth > api.MaxDepth {
-		return app.Invalid("body", "objects and lists are nested more than %d deep", api.MaxDepth)
+		return app.Invalid("body", "objects and lists are nested more than %d levels deep", api.MaxDepth)
 	}
 	for w.at++; ; w.at++ { // past [ or ,
 		w.space()
@@ -157,17 +157,17 @@ func (w *walker) string() (string, error) {
 		return string(quoted[1 : len(quoted)-1]), nil
 	}
 	if halfSurrogate(quoted) {
-		return "", app.Invalid("body", "half a surrogate pair in %.60s", quoted)
+		return "", app.Invalid("body", "unpaired UTF-16 surrogate in %.60s", quoted)
 	}
 	var s string
 	err := json.Unmarshal(quoted, &s)
 	return s, err
 }
 
-// halfSurrogate reports whether an escape in the string literal stands for half
-// a character, which encoding/json would replace.
+// hasUnpairedSurrogate reports whether a string literal has an escaped UTF-16 surrogate without its other
+// half. encoding/json would silently replace it.
 func halfSurrogate(quoted []byte) bool {
-	high := false // the last escape was the first half of a pair
+	high := false // the previous escape was a high surrogate
 	for i := 1; i < len(quoted)-1; i++ {
 		low := false
 		if quoted[i] == '\\' && quoted[i+1] == 'u' {

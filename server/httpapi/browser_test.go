@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// A browser is a Chromium without a window, which takes commands of its DevTools protocol by a pipe.
+// A browser is a headless Chromium, controlled through the DevTools protocol over a pipe.
 type browser struct {
 	tb      testing.TB
 	in      *os.File
 	out     *bufio.Reader
 	id      int
-	session string // of the page
+	session string // DevTools session of the page
 }
 
-// newBrowser starts Chromium with a page. Names under tradepost.example lead to this machine.
+// newBrowser starts Chromium with one page. Hosts under tradepost.example resolve to loopback.
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	if testing.Short() {
@@ -28,7 +28,7 @@ func newBrowser(t *testing.T) *browser {
 	}
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Skip("there is no chromium on the PATH: ", err)
+		t.Skip("chromium not found in PATH: ", err)
 	}
 	theirIn, in, err := os.Pipe()
 	must(t, err)
@@ -45,7 +45,7 @@ func newBrowser(t *testing.T) *browser {
 	t.Cleanup(func() {
 		b.session = ""
 		b.call("Browser.close", nil, nil)
-		_ = cmd.Wait() // it ends by itself, and may complain of that
+		_ = cmd.Wait() // it may exit with an error status after Browser.close
 		must(t, in.Close())
 		must(t, out.Close())
 	})
@@ -56,7 +56,7 @@ func newBrowser(t *testing.T) *browser {
 	return b
 }
 
-// call sends one command and waits for its answer.
+// call sends one command and waits for its response.
 func (b *browser) call(method string, params, into any) {
 	b.tb.Helper()
 	if why := b.try(method, params, into); why != "" {
@@ -64,7 +64,7 @@ func (b *browser) call(method string, params, into any) {
 	}
 }
 
-// try is call, and returns why the browser refused.
+// try is like call, but returns the browser's error message instead of failing the test.
 func (b *browser) try(method string, params, into any) string {
 	b.tb.Helper()
 	b.id++
@@ -82,7 +82,7 @@ func (b *browser) try(method string, params, into any) string {
 	for {
 		line, err := b.out.ReadBytes(0)
 		if err != nil {
-			b.tb.Fatalf("%s: the browser does not answer: %v", method, err)
+			b.tb.Fatalf("%s: no response from the browser: %v", method, err)
 		}
 		var answer struct {
 			ID     int
@@ -100,7 +100,7 @@ func (b *browser) try(method string, params, into any) string {
 	}
 }
 
-// until waits until a condition in JavaScript holds on the page, also over a change of pages.
+// until waits until a JavaScript condition is true on the page, even across navigations.
 func (b *browser) until(condition string) {
 	b.tb.Helper()
 	wait := fmt.Sprintf(`new Promise((done) => { const look = () => { try { if (%s) return done("yes"); } catch {} setTimeout(look, 20); }; setTimeout(() => done(document.body?.innerText ?? ""), 60000); look(); })`, condition)
@@ -111,10 +111,10 @@ func (b *browser) until(condition string) {
 			return
 		}
 		if why == "" || !strings.Contains(why, "context") && !strings.Contains(why, "navigated") && !strings.Contains(why, "collected") {
-			b.tb.Fatalf("never: %s: %s\n%s", condition, why, got.Result.Value)
+			b.tb.Fatalf("condition not met: %s: %s\n%s", condition, why, got.Result.Value)
 		}
 	}
-	b.tb.Fatalf("the page changes all the time: %s", condition)
+	b.tb.Fatalf("too many navigations while waiting for %s", condition)
 }
 
 // do runs JavaScript on the page.
@@ -129,7 +129,7 @@ func (b *browser) do(script string) {
 	}
 }
 
-// open shows a page.
+// open navigates to url.
 func (b *browser) open(url string) {
 	b.tb.Helper()
 	var got struct{ ErrorText string }

@@ -17,11 +17,13 @@ import (
 // A caller is the authenticated sender of a request.
 type caller struct {
 	app.Caller
-	owes identity.Debt // what the session lacks
+	owes identity.Debt // the MFA step that the session has yet to complete
+	demo bool          // signed in with a demo link
 }
 
-// admit returns the caller if they may use the route. With an error, it may still name the actor.
-// active is false when a request in progress is checked again, which keeps no session alive.
+// authorize authenticates the request and checks that the caller may use the route. The caller's Actor may
+// be set even if there is an error. active is false when a request in progress is checked again, so that
+// the check does not extend the session.
 func (s *Server) admit(rt *route, r *http.Request, active bool) (c caller, err error) {
 	authenticate := s.staffOf
 	if rt.under == portalPath {
@@ -29,7 +31,7 @@ func (s *Server) admit(rt *route, r *http.Request, active bool) (c caller, err e
 	}
 	if c, err = authenticate(r, active); err != nil {
 		if _, ok := errors.AsType[*crm.Error](err); ok {
-			return c, err // the node cannot tell now who is calling
+			return c, err // the node cannot check credentials right now
 		}
 		return c, unauthorized(err)
 	}
@@ -44,13 +46,13 @@ func (s *Server) admit(rt *route, r *http.Request, active bool) (c caller, err e
 		}
 	}
 	if access.IsCustomer(c.Actor) && rt.allow != customers {
-		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this is for people who work here"}
+		return c, &crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this operation is not available to customers"}
 	}
 	if rt.allow != admins {
 		return c, nil
 	}
 	if limited, err := s.cfg.App.Limited(r.Context(), c.Actor); limited || err != nil {
-		return c, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this is for who has all rights: ask an administrator"}))
+		return c, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: rt.path, Message: "this operation requires all permissions; ask an administrator"}))
 	}
 	switch {
 	case rt.has(recentLogin): // a stolen token must not be enough to set a password
@@ -61,7 +63,7 @@ func (s *Server) admit(rt *route, r *http.Request, active bool) (c caller, err e
 	return c, nil
 }
 
-// recheck returns an error if the caller of a request in progress would no longer be admitted.
+// recheck returns an error if the caller of a request in progress has lost access.
 func (s *Server) recheck(rt *route, r *http.Request) error {
 	c, err := s.admit(rt, r, false)
 	if err != nil {
@@ -70,24 +72,28 @@ func (s *Server) recheck(rt *route, r *http.Request) error {
 	return s.cfg.App.CheckAccess(r.Context(), c.Actor)
 }
 
-// unauthorized makes a refusal of credentials one code, whatever refused them.
+// unauthorized converts any authentication failure to a crm.CodeUnauthorized error.
 func unauthorized(err error) error {
-	e := crm.Error{Code: crm.CodeUnauthorized, Item: "Authorization", Message: "these credentials are not accepted"}
+	e := crm.Error{Code: crm.CodeUnauthorized, Item: "Authorization", Message: "invalid credentials"}
 	if a, ok := errors.AsType[*auth.Error](err); ok {
 		e.Item, e.Message = a.Code, a.Msg
 	}
 	return &e
 }
 
-// headerUnattended marks a request that a page makes by itself, with nobody before it: it keeps no session alive.
+// headerUnattended marks a background request that a page sends without user interaction. Such a request
+// does not extend the session.
 const headerUnattended = "Tradepost-Unattended"
 
-// staffOf authenticates a request by its session cookie or its token.
+// authenticateStaff authenticates a request by its session cookie or its bearer token.
 func (s *Server) staffOf(r *http.Request, active bool) (caller, error) {
 	c, gate := caller{Caller: app.Caller{Channel: app.API}}, s.cfg.Accounts.Gate
-	if secret := cookie(r, cookieSession); secret != "" && gate != nil && r.Header.Get("Authorization") == "" {
+	if secret := s.cookie(r, cookieSession); secret != "" && gate != nil && r.Header.Get("Authorization") == "" {
 		who, x, debt, err := gate.Who(r.Context(), secret, active && r.Header.Get(headerUnattended) == "")
 		c.Actor, c.Session, c.AuthenticatedAt, c.owes = who.Email, x.ID, x.Confirmed, debt
+		if c.demo = s.isDemoSession(x.Way); c.demo {
+			c.AuthenticatedAt = s.now() // demo users have no password to reauthenticate with
+		}
 		return c, err
 	}
 	var err error
@@ -98,17 +104,18 @@ func (s *Server) staffOf(r *http.Request, active bool) (caller, error) {
 	return c, err
 }
 
-// customerOf authenticates a request to the portal.
+// authenticateCustomer authenticates a request to the portal.
 func (s *Server) customerOf(r *http.Request, active bool) (caller, error) {
-	who, x, err := s.cfg.Accounts.Portal.Who(r.Context(), cookie(r, cookieCustomer), active)
+	who, x, err := s.cfg.Accounts.Portal.Who(r.Context(), s.cookie(r, cookieCustomer), active)
 	if err != nil {
 		return caller{}, err
 	}
 	return caller{Caller: app.Caller{Actor: access.CustomerActor(who.ID), Channel: app.Portal, Session: x.ID, AuthenticatedAt: x.Confirmed}}, nil
 }
 
-// bearer returns whom a token is of: whom this node has given it, or the connector that has it.
-// An error may name a connector, too, which then may not ask.
+// authenticateBearer returns the actor that owns the bearer token: either the token was issued by this
+// node, or it is a service account's API key. If a service account is denied, its name is returned along
+// with the error.
 func (s *Server) bearer(r *http.Request) (actor string, err error) {
 	header := r.Header.Get("Authorization")
 	actor, err = s.cfg.Authenticate(header)
@@ -129,7 +136,7 @@ func (s *Server) bearer(r *http.Request) (actor string, err error) {
 	return name, cerr
 }
 
-// addressOf returns the IP address of who asks, "" if it is unknown.
+// clientIP returns the client's IP address, or "" if it is unknown.
 func addressOf(r *http.Request) string {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {

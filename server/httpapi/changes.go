@@ -13,20 +13,20 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// eventTimeout bounds how long a reader may take to accept one event.
+// eventTimeout is the write timeout for one event.
 const eventTimeout = 30 * time.Second
 
 type changesInput struct {
 	records.ChangesInput
-	Last string `header:"Last-Event-ID" doc:"Id of the ready event of an earlier stream"`
+	Last string `header:"Last-Event-ID" doc:"ID of the ready event of an earlier stream"`
 }
 
-// changes streams server-sent events: first "ready", then a "change" for each change. "reload" ends
-// the stream if changes were missed, and "ended" if the caller has lost access.
+// changes streams server-sent events: first "ready", then one "change" per change. The stream ends with
+// "reload" if changes were missed, or with "ended" if the caller has lost access.
 //
-// The id of "ready" is the node's mark. A client that reconnects with it gets "reload" at once
-// unless the node is still there. Changes have no id: one revision may change many records, and a
-// client that saw some of them has not seen the revision.
+// The ID of "ready" is the node's session token. A client that reconnects with it gets "reload"
+// immediately unless the token is still current. Change events have no ID, because one revision may change
+// many records and the client may have received only some of them.
 func (s *Server) changes(x *exchange, in changesInput) error {
 	ctx, cancel := context.WithCancel(x.ctx())
 	defer cancel()
@@ -40,7 +40,7 @@ func (s *Server) changes(x *exchange, in changesInput) error {
 	x.WriteHeader(http.StatusOK)
 	out := events{x}
 	if in.Last != "" && in.Last != mark {
-		out.reload("changes happened while the stream was cut")
+		out.reload("changes were missed while the stream was disconnected")
 		return nil
 	}
 	beat := time.NewTicker(s.cfg.Heartbeat)
@@ -49,7 +49,7 @@ func (s *Server) changes(x *exchange, in changesInput) error {
 		select {
 		case c, open := <-sub.Changes:
 			if !open && ctx.Err() == nil {
-				out.reload("changes came faster than this client took them")
+				out.reload("the client could not keep up with the changes")
 			}
 			ok = open && out.admitted() && out.change(sub.Event(ctx, c))
 		case <-beat.C:
@@ -63,11 +63,11 @@ func (s *Server) changes(x *exchange, in changesInput) error {
 	return nil
 }
 
-// events writes a stream of events. Its methods report whether the stream goes on.
+// An eventStream writes server-sent events. Its methods report whether the stream can continue.
 type events struct{ x *exchange }
 
-// admitted ends the stream of a caller who has lost access. Permissions are records, so a change of
-// them arrives on the same feed and is noticed at once.
+// checkAccess ends the stream if the caller has lost access. Permissions are records, so changes to them
+// arrive on the same feed and take effect immediately.
 func (e events) admitted() bool {
 	err := e.x.call.Admitted()
 	if err != nil {
@@ -83,7 +83,7 @@ func (e events) change(ev *api.ChangeEvent, err error) bool {
 		return false
 	}
 	if err != nil {
-		e.x.server.log.Warn("changes: a record cannot be read", "error", err)
+		e.x.server.log.Warn("cannot read a record for the change stream", "error", err)
 	}
 	return ev == nil || e.event("change", ev)
 }
@@ -93,7 +93,7 @@ func (e events) reload(reason string) { e.event("reload", api.StreamEnd{Reason: 
 func (e events) event(name string, data any) bool {
 	b, err := json.Marshal(data)
 	if err != nil {
-		panic("httpapi: an event does not encode: " + err.Error())
+		panic("httpapi: cannot encode event: " + err.Error())
 	}
 	return e.write("event: " + name + "\ndata: " + string(b) + "\n\n")
 }

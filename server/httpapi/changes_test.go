@@ -87,7 +87,7 @@ func TestChanges(t *testing.T) {
 	users.want(`change {"entity":"user","id":"` + user.Item.ID + `","rev":` + revOf(t, user.Item.Token) + `}`)
 
 	again := s.listen(t, "/api/v1/changes", all.last)
-	again.want(`reload {"reason":"changes happened while the stream was cut"}`)
+	again.want(`reload {"reason":"changes were missed while the stream was disconnected"}`)
 	again.want("")
 
 	s.hold()
@@ -97,7 +97,7 @@ func TestChanges(t *testing.T) {
 	s.run(t, scenario{name: "unknown entity", method: "GET", path: "/api/v1/changes?entity=zebra", status: 404, code: "unknown_entity"})
 }
 
-// A reader that is too slow is told to read again, not fed holes.
+// A client that is too slow gets a reload event instead of a stream with gaps.
 func TestChanges_Overflow(t *testing.T) {
 	s := newSite(t, nil)
 	l := s.listen(t, "/api/v1/changes", "")
@@ -108,7 +108,7 @@ func TestChanges_Overflow(t *testing.T) {
 		delete(s.watchers, w)
 	}
 	s.mu.Unlock()
-	l.want(`reload {"reason":"changes came faster than this client took them"}`)
+	l.want(`reload {"reason":"the client could not keep up with the changes"}`)
 	l.want("")
 }
 
@@ -141,12 +141,12 @@ func TestClient_Changes(t *testing.T) {
 	}
 	for _, err := range s.client.Changes(t.Context(), "zebra") {
 		if crm.CodeOf(err) != crm.CodeUnknownEntity {
-			t.Errorf("changes of no entity: %v", err)
+			t.Errorf("unknown entity: %v", err)
 		}
 	}
 }
 
-// Run ends open streams, finishes requests and returns.
+// On cancellation, Run ends open streams, finishes requests and returns.
 func TestRun(t *testing.T) {
 	s := newSite(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -178,14 +178,14 @@ func TestRun(t *testing.T) {
 		t.Errorf("the stream ended with %v", err)
 	}
 	if err := conn.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("after shutdown: %v", err)
 	}
 	if err := s.server.Run(t.Context(), closed{ln}); err == nil || errors.Is(err, context.Canceled) {
 		t.Errorf("Run of a closed listener: %v", err)
 	}
 }
 
-// closed is a listener that fails.
+// closed is a listener whose Accept always fails.
 type closed struct{ net.Listener }
 
 func (closed) Accept() (net.Conn, error) { return nil, net.ErrClosed }

@@ -25,18 +25,19 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// Config says what a server serves. App, Authenticate, Status and Registry are required. Where a node
-// lacks one of the operations, its routes answer not_found.
+// Config configures a Server. App, Authenticate, Status and Registry are required. If an optional
+// operation is nil, its routes return not_found.
 type Config struct {
 	App      *app.App
-	Reports  *reports.Service  // nil: one with the default cache
-	Accounts *accounts.Service // nil: nobody signs in
+	Reports  *reports.Service  // nil: a service with the default cache
+	Accounts *accounts.Service // nil: sign-in is disabled
 	Jobs     *jobs.Jobs
 	Fleet    fleet.Service
 
-	// Authenticate returns the actor of an Authorization header's value.
+	// Authenticate returns the actor that an Authorization header value identifies.
 	Authenticate func(header string) (actor string, err error)
-	// Locked returns an error while nobody may read records at this node. Nil: never.
+	// Locked returns an error while reading records at this node is blocked. If it is nil, the node is never
+	// locked.
 	Locked func() error
 
 	// Operations on the node and its cluster.
@@ -44,9 +45,9 @@ type Config struct {
 	Outbox      func(ctx context.Context) ([]api.OutboxEntry, error)
 	Check       func(ctx context.Context) ([]api.Finding, error)
 	CreateToken func(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error)
-	Thaw        func(ctx context.Context, actor string, n crm.NodeID) error // lets a disk of a frozen node go on
+	Thaw        func(ctx context.Context, actor string, n crm.NodeID) error // unfreezes a node, so that one of its disks can resume
 	VerifyAudit func() (v audit.Verified, signer string, err error)
-	Sign        func(text string) ([]byte, error) // as the node, followed by its certificate
+	Sign        func(text string) ([]byte, error) // signs with the node's key and appends its certificate
 	Peers       *Peers
 	Masters     Masters
 	Peering     Peering
@@ -55,44 +56,47 @@ type Config struct {
 	Prober      *probe.Prober
 	Rollouts    *Rollouts
 
-	Web    fs.FS  // the browser app; nil: none
-	Colour string // of the portal, as #1864ab; "": the default
+	Demo         *Demo  // nil: the demo routes do not exist
+	CookieSuffix string // appended to cookie names; must differ between nodes that share a host name
 
-	Registry    *prometheus.Registry // the metrics of the whole node; the server adds its own and the App's
-	Tracer      *tracing.Tracer      // nil: nothing is traced
-	Load        int                  // records a second that the node examines for one user, service account or address; 0: no limit
+	Web    fs.FS  // the web app's files; nil: no web app
+	Colour string // the portal's color, such as #1864ab; "": the default
+
+	Registry    *prometheus.Registry // the node's metrics; New registers the server's and the App's
+	Tracer      *tracing.Tracer      // nil: tracing is disabled
+	Load        int                  // rate limit per user, service account or address, in records scanned per second; 0: no limit
 	MaxFile     int64                // size limit of an attachment, in bytes; 0: records.DefaultMaxFile
-	Proxies     []netip.Prefix       // networks of trusted proxies, besides those on this machine
+	Proxies     []netip.Prefix       // networks of trusted proxies, in addition to loopback
 	OpenMetrics bool                 // whether /metrics is served without a token
-	Heartbeat   time.Duration        // between comments on an idle stream of changes; 0: 15 s
+	Heartbeat   time.Duration        // interval of keepalive comments on an idle change stream; 0: 15 s
 }
 
-// Backups are the operations on copies of a master's data.
+// Backups holds a master's backup operations.
 type Backups struct {
 	// Write writes a backup file: a database, and a trailer that describes it.
 	Write func(ctx context.Context, w io.Writer) error
-	// Announce tells the cluster that the file which the trailer describes is safe.
+	// Announce notifies the cluster that the backup described by trailer is safely stored.
 	Announce func(ctx context.Context, trailer api.BackupInfo) error
-	// Scheduler is nil where the settings name no target.
+	// Scheduler is nil if no backup target is configured.
 	Scheduler *backup.Scheduler
 }
 
-// Peers are the operations on the masters' Raft configuration.
+// Peers holds the operations on the masters' Raft configuration.
 type Peers struct {
 	List     func(ctx context.Context) ([]api.Peer, error)
 	Remove   func(ctx context.Context, id string) error
-	Transfer func(ctx context.Context, id string) error // "": to whom Raft likes
+	Transfer func(ctx context.Context, id string) error // an empty id lets Raft choose the new leader
 }
 
-// Wan are the operations on a simulated WAN.
+// WAN holds the operations on a simulated WAN.
 type Wan struct {
 	Links func(ctx context.Context) ([]api.SimulatedLink, error)
 	Cut   func(ctx context.Context, site string) error
-	Heal  func(ctx context.Context, site string) error // "": every link
+	Heal  func(ctx context.Context, site string) error // an empty site heals every link
 }
 
-// Masters are the operations on voters, versions and the key of gossip. Every master offers them, whether it leads
-// or not; package master has their errors.
+// Masters manages voters, cluster versions and the gossip key. Every master offers these operations, not
+// only the leader. Package master defines their errors.
 type Masters interface {
 	Promote(ctx context.Context, actor string, n crm.NodeID) error
 	Demote(ctx context.Context, actor string, n crm.NodeID) error
@@ -105,20 +109,20 @@ type Masters interface {
 	RotateGossipKey() error
 }
 
-// Peering is what a node shows to others, and how it hears of them.
+// Peering gives access to a node's certificates and gossip state.
 type Peering interface {
 	Certificates() ([]api.Certificate, error)
 	RotateCertificate(ctx context.Context) error
 	Gossip() api.Gossip
 }
 
-// Rollouts are what a master does with plans.
+// Rollouts applies and verifies placement plans at a master.
 type Rollouts struct {
 	*rollout.Runner
 	Verify func(*rollout.State) api.RolloutReport
 }
 
-// validate reports what a Config lacks.
+// validate returns an error if a required field is missing.
 func (c Config) validate() error {
 	switch {
 	case c.App == nil:

@@ -23,16 +23,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// A checked server fails the test if a response is not what the OpenAPI document declares for its
-// route. Every test of this package goes through one.
+// A validatingServer fails the test if a response does not match the OpenAPI document. Every test in this
+// package uses one.
 type checked struct {
 	*Server
 	tb   testing.TB
 	seen sync.Map // route and status → *atomic.Int32
 }
 
-// maxChecks bounds how often one server validates a route with one status. Some tests send thousands
-// of requests.
+// maxChecks limits how often one server validates the same route and status, because some tests send
+// thousands of requests.
 const maxChecks = 20
 
 func (c *checked) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -95,8 +95,8 @@ var genericContract struct {
 	*contract
 }
 
-// generic returns the contract in which {entity} routes keep their generic types, so that it holds
-// under any schema.
+// generic returns a contract in which {entity} routes keep their generic types, so that it is valid for
+// any schema.
 func generic(s *Server) *contract {
 	genericContract.Do(func() {
 		d := document{newRegistry(), map[string]*huma.PathItem{}}
@@ -114,7 +114,7 @@ func generic(s *Server) *contract {
 	return genericContract.contract
 }
 
-// check ignores what the document does not describe, such as pages.
+// check validates one response. It ignores routes that the document does not describe, such as pages.
 func (c *contract) check(method, path string, status int, media string, body []byte) error {
 	at := []string{"paths", path, strings.ToLower(method), "responses", strconv.Itoa(status), "content", mediaJSON, "schema"}
 	switch {
@@ -145,7 +145,7 @@ func (c *contract) check(method, path string, status int, media string, body []b
 	return schema.Validate(value)
 }
 
-// The types of each entity hold for records that have a value in every field.
+// Records with a value in every field match their entity's OpenAPI types.
 func TestOpenAPI_EntityTypes(t *testing.T) {
 	m := newMatrix(t)
 	c := newContract(m.server.openAPI(m.schema))
@@ -158,7 +158,7 @@ func TestOpenAPI_EntityTypes(t *testing.T) {
 		}
 	}
 	if err := c.check("GET", "/api/v1/account", http.StatusOK, mediaJSON, []byte(m.do(t, "system", "GET", "/api/v1/contact", "", 200))); err == nil {
-		t.Error("contacts pass for accounts")
+		t.Error("a contact list validates as an account list")
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// strictly has the site know tokens as a node does: none but those of connectors.
+// useRealTokens makes the server validate "tp_" tokens like a real node, so that only service accounts'
+// API keys are accepted.
 func strictly(t *testing.T, m *matrix) {
 	t.Helper()
 	tokens, err := auth.LoadTokens(t.TempDir())
@@ -31,7 +32,7 @@ func strictly(t *testing.T, m *matrix) {
 	m.restart(nil)
 }
 
-// A program is a connector as its program has it.
+// A serviceClient is an API client that authenticates as a service account.
 type program struct {
 	m         *matrix
 	id, token string
@@ -90,9 +91,9 @@ func TestConnector(t *testing.T) {
 
 	d.want(t, "with its token", inside, 200, `"name":"Acme"`)
 	if _, answer := d.ask(inside, "GET", "/api/v1/account"); strings.Contains(answer, "credit_limit") || strings.Contains(answer, "territory\"") {
-		t.Errorf("more than the only field is shown: %s", answer)
+		t.Errorf("response has fields other than name: %s", answer)
 	}
-	d.want(t, "from elsewhere", outside, 401, "from this address")
+	d.want(t, "from another address", outside, 401, "from this IP address")
 	for _, path := range []string{"/api/v1/contact", "/api/v1/connector", "/api/v1/right"} {
 		if status, answer := d.ask(inside, "GET", path); status != http.StatusNotFound {
 			t.Errorf("%s: %d %s", path, status, answer)
@@ -103,31 +104,31 @@ func TestConnector(t *testing.T) {
 	}
 
 	set(`{"active":false}`)
-	d.want(t, "stopped", inside, 401, "was stopped")
+	d.want(t, "disabled", inside, 401, "is disabled")
 	set(`{"active":true}`)
-	d.want(t, "started", inside, 200, "Acme")
+	d.want(t, "enabled", inside, 200, "Acme")
 
 	old, next := d.token, newToken(t)
 	set(fmt.Sprintf(`{"token_hash":%q,"old_token_hash":%q,"old_until":%q}`, hashed(next), hashed(old), m.clock().Add(time.Hour).Format(time.RFC3339)))
-	d.want(t, "with the old token in its grace", inside, 200, "Acme")
+	d.want(t, "with the old token in its grace period", inside, 200, "Acme")
 	d.token = next
 	d.want(t, "with the new token", inside, 200, "Acme")
 	set(fmt.Sprintf(`{"old_until":%q}`, m.clock().Add(-time.Second).Format(time.RFC3339)))
 	d.token = old
-	d.want(t, "with the old token after its grace", inside, 401, "newer token")
+	d.want(t, "with the old token after its grace period", inside, 401, "has been rotated")
 	d.token = next
 
 	set(`{"started":"2020-01-01T00:00:00Z","idle_days":1}`)
 	d.want(t, "used today", inside, 200, "Acme")
-	m.server.cfg.Accounts.Uses, _ = auth.LoadUses(t.TempDir()) // as at a node that it has never used
-	d.want(t, "idle", inside, 401, "not used here")
+	m.server.cfg.Accounts.Uses, _ = auth.LoadUses(t.TempDir()) // simulates a node that the account has never used
+	d.want(t, "idle", inside, 401, "idle for too long")
 	set(fmt.Sprintf(`{"started":%q}`, m.clock().Format(time.RFC3339)))
-	d.want(t, "started again", inside, 200, "Acme")
+	d.want(t, "enabled again", inside, 200, "Acme")
 
 	set(fmt.Sprintf(`{"until":%q}`, m.clock().Format(time.RFC3339)))
-	d.want(t, "after its end", inside, 401, "come to its end")
+	d.want(t, "expired", inside, 401, "has expired")
 	m.do(t, "system", "DELETE", "/api/v1/connector/"+d.id, "", 200)
-	d.want(t, "removed", inside, 401, "does not know the bearer token")
+	d.want(t, "removed", inside, 401, "unknown bearer token")
 
 	must(t, log.Close())
 	seen := map[string]int{}
@@ -136,7 +137,7 @@ func TestConnector(t *testing.T) {
 		seen[f.Action+" "+f.Outcome+" "+f.Reason]++
 	}
 	if seen["list  "] != 7 || seen["list unauthorized from 203.0.113.9"] != 1 || seen["list unauthorized from 10.1.2.3"] != 4 {
-		t.Errorf("on record is %v", seen)
+		t.Errorf("unexpected audit events: %v", seen)
 	}
 }
 
@@ -144,15 +145,15 @@ func TestConnector_Invalid(t *testing.T) {
 	m := newRightsSite(t)
 	soon := m.clock().AddDate(0, 0, 30).Format(time.RFC3339)
 	for name, fields := range map[string]string{
-		"a name with a space":  `"name":"my erp"`,
-		"a name with an at":    `"name":"ana@example.com"`,
-		"no such role":         `"roles":["nobody"]`,
-		"no role":              `"roles":[]`,
-		"no range":             `"addresses":["10.1.0.0/99"]`,
-		"a host":               `"addresses":["erp.example"]`,
-		"too long":             fmt.Sprintf(`"until":%q`, m.clock().AddDate(2, 0, 0).Format(time.RFC3339)),
-		"idle for ever":        `"idle_days":100000`,
-		"an endless old token": fmt.Sprintf(`"old_until":%q`, m.clock().AddDate(2, 0, 0).Format(time.RFC3339)),
+		"a name with a space":   `"name":"my erp"`,
+		"a name with an @":      `"name":"ana@example.com"`,
+		"no such role":          `"roles":["nobody"]`,
+		"no role":               `"roles":[]`,
+		"invalid CIDR range":    `"addresses":["10.1.0.0/99"]`,
+		"host name as address":  `"addresses":["erp.example"]`,
+		"expiry too late":       fmt.Sprintf(`"until":%q`, m.clock().AddDate(2, 0, 0).Format(time.RFC3339)),
+		"idle limit too long":   `"idle_days":100000`,
+		"grace period too long": fmt.Sprintf(`"old_until":%q`, m.clock().AddDate(2, 0, 0).Format(time.RFC3339)),
 	} {
 		body := fmt.Sprintf(`{"name":"erp","roles":["sales"],"token_hash":"x","until":%q}`, soon)
 		key, _, _ := strings.Cut(fields, ":")

@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A lead becomes a customer, once, with what is known of it.
+// Converting a lead copies its data to the new records, and works only once.
 func TestConvert(t *testing.T) {
 	s := newSite(t, nil)
 	lead := s.mustCreate(t, "lead", api.Fields{"first_name": "Rui", "last_name": "Costa", "company": "Costa Lda", "email": "rui@costa.pt", "phone": "+351 21 000 0001",
@@ -38,8 +38,7 @@ func TestConvert(t *testing.T) {
 	}
 }
 
-// A lead that may be known already is offered what it resembles, and fills only what is
-// empty there.
+// A lead that matches existing records can be converted into them. Only their empty fields are filled.
 func TestConvert_JoinsWhatIsThere(t *testing.T) {
 	s := newSite(t, nil)
 	mar := s.mustCreate(t, "account", api.Fields{"name": "Mar e Terra, S.A.", "phone": "+351 22 1"}).Item
@@ -56,8 +55,8 @@ func TestConvert_JoinsWhatIsThere(t *testing.T) {
 	for _, l := range append(found.Accounts, found.Contacts...) {
 		why[l.ID] = strings.Join(l.Reasons, ", ")
 	}
-	if len(why) != 4 || why[mar.ID] != "same name, Sales desk is there" || why[desk.ID] != "same e-mail, same company" || why[other.ID] != "Reis is there" || why[eva.ID] != "same e-mail, similar name" {
-		t.Errorf("likenesses: %+v", found)
+	if len(why) != 4 || why[mar.ID] != "same name, Sales desk is a contact of this account" || why[desk.ID] != "same email, same company" || why[other.ID] != "Reis is a contact of this account" || why[eva.ID] != "same email, similar name" {
+		t.Errorf("matches: %+v", found)
 	}
 	_, err = s.client.Convert(t.Context(), lead.ID, api.ConversionText{}, 0)
 	if crm.CodeOf(err) != crm.CodeResembles {
@@ -81,12 +80,12 @@ func TestConvert_Refuses(t *testing.T) {
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item
 	path := "/api/v1/lead/" + lead.ID + "/convert"
 	for _, c := range []scenario{
-		{name: "no lead", path: "/api/v1/lead/" + none + "/convert", body: `{}`, status: 404, code: "not_found"},
+		{name: "unknown lead", path: "/api/v1/lead/" + none + "/convert", body: `{}`, status: 404, code: "not_found"},
 		{name: "unknown member", path: path, body: `{"acount":"new"}`, status: 400, code: "unknown_field", want: []string{`did you mean \"account\"`}},
-		{name: "no id", path: path, body: `{"account":"Acme"}`, status: 400, code: "invalid"},
+		{name: "invalid account id", path: path, body: `{"account":"Acme"}`, status: 400, code: "invalid"},
 		{name: "no such account", path: path, body: `{"account":"` + none + `"}`, status: 404, code: "not_found"},
 		{name: "unknown field", path: path, body: `{"opportunity":{"nam":"x"}}`, status: 400, code: "unknown_field", want: []string{"opportunity nam"}},
-		{name: "no parameters", path: path + "?x=1", body: `{}`, status: 400, code: "invalid"},
+		{name: "unknown parameter", path: path + "?x=1", body: `{}`, status: 400, code: "invalid"},
 	} {
 		c.method = "POST"
 		s.run(t, c)

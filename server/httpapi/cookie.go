@@ -9,14 +9,14 @@ import (
 	"github.com/tradepost-crm/tradepost/app/identity"
 )
 
-// Names of the cookies: of the session, and of what was begun, as a passkey's challenge.
+// Cookie names. cookieChallenge identifies a pending authentication step, such as a passkey challenge.
 const (
 	cookieSession = "session"
 	cookieBegun   = "begun"
 )
 
-// local reports whether a browser on this machine asks without TLS. Everywhere else cookies are
-// for TLS alone.
+// isLocalHTTP reports whether r is a plain HTTP request to a loopback host name or address. For all other
+// requests, cookies require TLS.
 func local(r *http.Request) bool {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
@@ -27,24 +27,28 @@ func local(r *http.Request) bool {
 	return loopback && r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https"
 }
 
-func cookieName(r *http.Request, name string) string {
+// cookieName returns the name of a cookie at this node. Browsers share cookies among all ports of
+// a host, so nodes that used the same name would overwrite each other's sessions.
+func (s *Server) cookieName(r *http.Request, name string) string {
+	name += s.cfg.CookieSuffix
 	if local(r) {
 		return name
 	}
 	return "__Host-" + name
 }
 
-// setCookie gives the browser a secret for as long as it runs, or takes it away if it is "".
-func setCookie(w http.ResponseWriter, r *http.Request, name, secret string) {
-	c := http.Cookie{Name: cookieName(r, name), Value: secret, Path: "/", Secure: !local(r), HttpOnly: true, SameSite: http.SameSiteLaxMode}
+// setCookie stores secret in a cookie that lasts until the browser closes. An empty secret deletes the
+// cookie.
+func (s *Server) setCookie(w http.ResponseWriter, r *http.Request, name, secret string) {
+	c := http.Cookie{Name: s.cookieName(r, name), Value: secret, Path: "/", Secure: !local(r), HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	if secret == "" {
 		c.MaxAge = -1
 	}
 	http.SetCookie(w, &c)
 }
 
-func cookie(r *http.Request, name string) string {
-	c, err := r.Cookie(cookieName(r, name))
+func (s *Server) cookie(r *http.Request, name string) string {
+	c, err := r.Cookie(s.cookieName(r, name))
 	if err != nil {
 		return ""
 	}

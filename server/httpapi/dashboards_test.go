@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A report is judged when it is saved, and then stands on a dashboard with what it gives.
+// A report is validated when it is saved, and a dashboard returns it with its results.
 func TestDashboard(t *testing.T) {
 	s := newSite(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "industry": "Mining"}).Item.ID
@@ -65,7 +65,7 @@ func TestDashboard(t *testing.T) {
 	}
 	result := got.Cards[0].Result
 	if now, before := string(result.Totals[1]), string(result.Before[1]); now != `{"amount":"100.00","currency":"EUR"}` || before != `{"amount":"30.00","currency":"EUR"}` {
-		t.Errorf("this month %s closes, the month before %s", now, before)
+		t.Errorf("got %s for this month and %s for the previous one, want 100 and 30 EUR", now, before)
 	}
 	found, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})
 	must(t, err)
@@ -79,6 +79,6 @@ func TestDashboard(t *testing.T) {
 		t.Errorf("a report that was deleted has %d cards", len(got.Cards))
 	}
 	if err := s.client.Do(t.Context(), "GET", "/api/v1/dashboards/"+acme, nil, &got); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("a dashboard that there is not: %v", err)
+		t.Errorf("unknown dashboard: %v", err)
 	}
 }

@@ -18,17 +18,17 @@ import (
 
 const machine = `{"entities":[{"name":"machine","fields":[{"name":"serial","unique":true,"search":true},{"name":"account","kind":"link"},{"name":"run_hours","kind":"integer"}]}]}`
 
-// TestDesign makes an entity and works with it at once, through every part of the API.
+// A custom entity is usable through every part of the API as soon as it is created.
 func TestDesign(t *testing.T) {
 	s := newSite(t, nil)
 	a := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for _, sc := range []scenario{
-		{name: "only say", method: "POST", path: "/api/v1/schema?dry_run=true", body: machine, status: 200, want: []string{`"dry_run":true`, `{"entity":"machine","action":"add","what":["label: Machine"`, `"parent: account"`}},
-		{name: "nothing was made", method: "GET", path: "/api/v1/machine", status: 404, code: "unknown_entity"},
-		{name: "make", method: "POST", path: "/api/v1/schema", body: machine, status: 200, want: []string{`"action":"add"`}, notWant: []string{"dry_run"}},
+		{name: "dry run", method: "POST", path: "/api/v1/schema?dry_run=true", body: machine, status: 200, want: []string{`"dry_run":true`, `{"entity":"machine","action":"add","what":["label: Machine"`, `"parent: account"`}},
+		{name: "dry run creates nothing", method: "GET", path: "/api/v1/machine", status: 404, code: "unknown_entity"},
+		{name: "create entity", method: "POST", path: "/api/v1/schema", body: machine, status: 200, want: []string{`"action":"add"`}, notWant: []string{"dry_run"}},
 		{name: "again", method: "POST", path: "/api/v1/schema", body: machine, status: 200, want: []string{`"changes":[]`}},
 		{name: "create", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-7","account":"` + a + `","run_hours":12}`, status: 201},
-		{name: "create the same", method: "POST", path: "/api/v1/machine", body: `{"serial":"m-7"}`, status: 409, code: "duplicate_key"},
+		{name: "create a duplicate", method: "POST", path: "/api/v1/machine", body: `{"serial":"m-7"}`, status: 409, code: "duplicate_key"},
 		{name: "list", method: "GET", path: `/api/v1/machine?filter=account.name+%3D%3D+"acme"&sort=serial`, status: 200, want: []string{`"serial":"M-7"`}},
 		{name: "search", method: "GET", path: "/api/v1/search?q=m+7", status: 200, want: []string{`"entity":"machine","title":"M-7"`}},
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=machine&group=account.name&measure=sum(run_hours)", status: 200, want: []string{`["Acme",12]`}},
@@ -37,36 +37,36 @@ func TestDesign(t *testing.T) {
 		{name: "add a field", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"colour","default":"red"}]}]}`, status: 200},
 		{name: "create with it", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-0"}`, status: 201, want: []string{`"colour":"red"`}},
 		{name: "report by it", method: "GET", path: "/api/v1/reports?entity=machine&group=colour", status: 200, want: []string{`["red",1]`}},
-		{name: "delete it again", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"colour","retired":true}]}]}`, status: 200},
+		{name: "retire the new field", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"colour","retired":true}]}]}`, status: 200},
 		{name: "retire", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","retired":true}]}]}`, status: 200, want: []string{`"action":"retire"`}},
-		{name: "not shown", method: "GET", path: "/api/v1/machine", status: 200, notWant: []string{"run_hours"}},
-		{name: "asked for", method: "GET", path: "/api/v1/machine?fields=run_hours", status: 200, want: []string{`"run_hours":12`}},
-		{name: "not taken", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-8","run_hours":1}`, status: 409, code: "retired"},
-		{name: "not described", method: "GET", path: "/openapi.json", status: 200, notWant: []string{`"run_hours":{`}},
-		{name: "bring back", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","retired":false}]}]}`, status: 200, want: []string{`"action":"restore"`}},
+		{name: "retired field is hidden", method: "GET", path: "/api/v1/machine", status: 200, notWant: []string{"run_hours"}},
+		{name: "retired field can be selected", method: "GET", path: "/api/v1/machine?fields=run_hours", status: 200, want: []string{`"run_hours":12`}},
+		{name: "retired field rejects writes", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-8","run_hours":1}`, status: 409, code: "retired"},
+		{name: "retired field is not in OpenAPI", method: "GET", path: "/openapi.json", status: 200, notWant: []string{`"run_hours":{`}},
+		{name: "restore", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","retired":false}]}]}`, status: 200, want: []string{`"action":"restore"`}},
 		{name: "shown again", method: "GET", path: "/api/v1/machine", status: 200, want: []string{`"run_hours":12`}},
-		{name: "too late to move", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","home":"shared"}]}`, status: 400, code: "invalid", want: []string{"there are 2"}},
-		{name: "make another", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-9","run_hours":12}`, status: 201},
-		{name: "what it costs", method: "POST", path: "/api/v1/schema?dry_run=true", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","indexed":true}]}]}`, status: 200, want: []string{`"what":["indexed: true"],"records":3`}},
+		{name: "cannot change home with records", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","home":"shared"}]}`, status: 400, code: "invalid", want: []string{"there are 2"}},
+		{name: "create another", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-9","run_hours":12}`, status: 201},
+		{name: "dry run counts affected records", method: "POST", path: "/api/v1/schema?dry_run=true", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","indexed":true}]}]}`, status: 200, want: []string{`"what":["indexed: true"],"records":3`}},
 		{name: "not unique", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"run_hours","unique":true}]}]}`, status: 409, code: "duplicate_key", want: []string{`more than one record has \"12\"`}},
-		{name: "a path", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"search"}]}`, status: 400, code: "invalid", want: []string{"page of that name"}},
-		{name: "a part of a path", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"raft"}]}`, status: 400, code: "invalid"},
-		{name: "no list", method: "POST", path: "/api/v1/schema", body: `{"entities":{"name":"x"}}`, status: 400, code: "invalid", want: []string{"want a list"}},
-		{name: "nothing", method: "POST", path: "/api/v1/schema", body: `{}`, status: 400, code: "invalid", want: []string{"want a list"}},
+		{name: "reserved path", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"search"}]}`, status: 400, code: "invalid", want: []string{"the name is reserved"}},
+		{name: "reserved path prefix", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"raft"}]}`, status: 400, code: "invalid"},
+		{name: "entities not a list", method: "POST", path: "/api/v1/schema", body: `{"entities":{"name":"x"}}`, status: 400, code: "invalid", want: []string{"must be a list"}},
+		{name: "no entities", method: "POST", path: "/api/v1/schema", body: `{}`, status: 400, code: "invalid", want: []string{"must be a list"}},
 		{name: "mistyped", method: "POST", path: "/api/v1/schema", body: `{"entities":[{"name":"machine","fields":[{"name":"x","requierd":true}]}]}`, status: 400, code: "unknown_field", want: []string{`"item":"machine.x"`, `did you mean \"required\"`}},
-		{name: "dry how", method: "POST", path: "/api/v1/schema?dry_run=maybe", body: machine, status: 400, code: "invalid"},
+		{name: "invalid dry_run", method: "POST", path: "/api/v1/schema?dry_run=maybe", body: machine, status: 400, code: "invalid"},
 	} {
 		s.run(t, sc)
 	}
 }
 
-// TestDesign_names compares the words that no entity may have with the paths that there are.
+// The first segment of every API path and web app page is a reserved entity name.
 func TestDesign_names(t *testing.T) {
 	s := newSite(t, nil)
 	schema := schemaOf(t, s)
 	free := func(word, where string) {
 		if !schemadiff.Taken(word) && schema.Entity(word) == nil {
-			t.Errorf("%s begins with %q, and an entity could be called that: add the word to crm/schemadiff/names.go", where, word)
+			t.Errorf("%s begins with %q, which is not a reserved entity name: add it to crm/schemadiff/names.go", where, word)
 		}
 	}
 	for _, r := range s.server.routes() {
@@ -86,7 +86,7 @@ func TestDesign_names(t *testing.T) {
 	}
 }
 
-// TestDesign_kinds holds a kind also against who writes the metadata by hand.
+// The kind of a field cannot be changed, even by editing its metadata record directly.
 func TestDesign_kinds(t *testing.T) {
 	s := newSite(t, nil)
 	schema := schemaOf(t, s)
@@ -97,12 +97,12 @@ func TestDesign_kinds(t *testing.T) {
 	must(t, err)
 	body := `{"definition":` + string(definition) + `}`
 	resp, answer := s.send(t, scenario{method: "PATCH", path: "/api/v1/field/" + op.Record.String(), body: body})
-	if resp.StatusCode != http.StatusBadRequest || !strings.Contains(answer, "never changes") {
-		t.Errorf("another kind by way of the record: %d %s", resp.StatusCode, answer)
+	if resp.StatusCode != http.StatusBadRequest || !strings.Contains(answer, "cannot be changed") {
+		t.Errorf("changing the kind through the record: got %d %s, want 400", resp.StatusCode, answer)
 	}
 }
 
-// A crowd is a node at which somebody else makes a field whenever one is being made.
+// A racingNode simulates another user who adds a field just before each schema change.
 type crowd struct {
 	app.Node
 	others int
@@ -121,7 +121,7 @@ func (c *crowd) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error
 	return c.Node.Commit(ctx, req)
 }
 
-// TestDesign_atOnce has two admins add a field at once: both get a number.
+// Two admins who add a field concurrently get different field IDs.
 func TestDesign_atOnce(t *testing.T) {
 	s := newSite(t, nil)
 	s.restart(func(c *setup) { c.Core.Node = &crowd{s.desk, 1} })
@@ -132,20 +132,20 @@ func TestDesign_atOnce(t *testing.T) {
 	}
 }
 
-// TestRule_TriedOnSome asks one record, and the newest ones, what a rule would say of them.
+// A rule can be tested against one record, the newest records or all records.
 func TestRule_TriedOnSome(t *testing.T) {
 	s := newSite(t, nil)
 	s.mustCreate(t, "account", api.Fields{"name": "Old", "phone": "5550 0100"})
 	good := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "5550 0100"}).Item.ID
 	bad := s.mustCreate(t, "account", api.Fields{"name": "Bolt"}).Item.ID
-	rule := `{"entity":"account","field":"phone","expression":"phone != null","message":"Ask for a telephone number",`
+	rule := `{"entity":"account","field":"phone","expression":"phone != null","message":"Ask for a phone number",`
 	for _, sc := range []scenario{
-		{name: "one that breaks it", body: rule + `"record":"` + bad + `"}`, status: 200, want: []string{`"checked":1,"broken":1`, `"title":"Bolt"`, "Ask for a telephone number"}},
-		{name: "one that keeps it", body: rule + `"record":"` + good + `"}`, status: 200, want: []string{`"checked":1,"broken":0`}},
+		{name: "invalid record", body: rule + `"record":"` + bad + `"}`, status: 200, want: []string{`"checked":1,"broken":1`, `"title":"Bolt"`, "Ask for a phone number"}},
+		{name: "valid record", body: rule + `"record":"` + good + `"}`, status: 200, want: []string{`"checked":1,"broken":0`}},
 		{name: "the newest", body: rule + `"last":2}`, status: 200, want: []string{`"checked":2,"broken":1`}},
 		{name: "all", body: rule + `"last":0}`, status: 200, want: []string{`"checked":3,"broken":1`}},
-		{name: "none of that id", body: rule + `"record":"` + crm.RecordID{9}.String() + `"}`, status: 404, code: "not_found"},
-		{name: "no id", body: rule + `"record":"Bolt"}`, status: 400, code: "invalid"},
+		{name: "unknown record", body: rule + `"record":"` + crm.RecordID{9}.String() + `"}`, status: 404, code: "not_found"},
+		{name: "invalid id", body: rule + `"record":"Bolt"}`, status: 400, code: "invalid"},
 		{name: "too many", body: rule + `"last":1001}`, status: 400, code: "invalid"},
 	} {
 		sc.method, sc.path = "POST", "/api/v1/rules/test"

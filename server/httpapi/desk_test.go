@@ -30,37 +30,37 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// The territory and node of a desk.
+// The territory and ID of a testNode.
 const (
 	deskTerritory = crm.FirstTerritory
 	deskNode      = crm.NodeID(3)
-	farNode       = crm.NodeID(9) // whose edits come from elsewhere
+	farNode       = crm.NodeID(9) // the author of remote edits
 )
 
-// deskLineage is that of a cluster whose masters were restored once.
-var deskLineage = crm.Lineage{Timeline: 36, Forks: []crm.Fork{{Timeline: 35, Rev: 5}}} // "10" and "z"
+// testLineage is the lineage of a cluster that was restored once.
+var deskLineage = crm.Lineage{Timeline: 36, Forks: []crm.Fork{{Timeline: 35, Rev: 5}}} // "10" and "z" in base 36
 
-// noon is the start of a desk's clock.
+// noon is the initial time of a testNode's clock.
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-// A desk is the smallest whole node: the real store and the real decision, with
-// the master in the same process. While it is held, the master does not decide:
-// edits wait in the journal's overlay, as at a branch whose line is cut.
+// A testNode is a minimal node with the real store and the real decision logic, and an in-process master.
+// While it is offline, the master commits nothing and edits wait in the journal's overlay, as at a
+// disconnected branch.
 type desk struct {
 	tb      testing.TB
 	base    *store.DB
 	journal *store.Journal
 
-	mu       sync.Mutex // protects what follows
+	mu       sync.Mutex // guards the fields below
 	held     bool
 	noLeader bool
 	unready  error
 	now      time.Time
-	asOf     time.Time // while held
+	asOf     time.Time // freshness reported while offline
 	seq      crm.Seq
 	pending  []*crm.Mutation
 	outcomes map[crm.Seq]crm.Outcome
-	decided  chan struct{} // closed and replaced when outcomes come
+	decided  chan struct{} // closed and replaced when new outcomes arrive
 	watchers map[chan crm.Change]bool
 }
 
@@ -103,7 +103,7 @@ func (d *desk) mustCommit(req crm.Request) crm.Outcome {
 	return *receipt.Outcome
 }
 
-// hold stops the master; settle lets it decide all that waits.
+// goOffline stops the master from committing. goOnline commits all pending edits.
 func (d *desk) hold() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -137,7 +137,7 @@ func (d *desk) dropOverlay(m *crm.Mutation) error {
 	})
 }
 
-// far commits an edit of another node, whose author had seen the given token.
+// commitRemote commits an edit from another node, based on the given record version.
 func (d *desk) far(seen crm.Token, op crm.Op) crm.Outcome {
 	d.tb.Helper()
 	d.mu.Lock()
@@ -194,7 +194,7 @@ func deskEnv(rev crm.Rev, at crm.HLC) decide.Env {
 	return decide.Env{Rev: rev, HLC: at, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}}
 }
 
-// decide is the master's part.
+// decide applies a mutation as the master does.
 func (d *desk) decide(m *crm.Mutation) (crm.Outcome, error) {
 	var dec crm.Decision
 	err := d.base.Update(func(tx *store.Tx) error {
@@ -225,7 +225,7 @@ func (d *desk) decide(m *crm.Mutation) (crm.Outcome, error) {
 	return dec.Outcome, err
 }
 
-// overlay is the branch's part.
+// overlay applies a mutation optimistically, as a branch does.
 func (d *desk) overlay(m *crm.Mutation) error {
 	var dec crm.Decision
 	err := d.journal.Update(func(j *store.JTx) error {
@@ -293,7 +293,7 @@ func (d *desk) Read(_ context.Context, demand crm.Demand, fn func(*store.Reader)
 	now, noLeader := d.now, d.noLeader
 	d.mu.Unlock()
 	if demand.Level == crm.Leader && noLeader {
-		return f, &crm.Error{Code: crm.CodeNoLeader, Message: "no master leads now"}
+		return f, &crm.Error{Code: crm.CodeNoLeader, Message: "no cluster leader"}
 	}
 	if demand.Level == crm.Bounded && now.Sub(f.AsOf) > demand.MaxStale {
 		return f, &crm.Error{Code: crm.CodeStale, Message: "this node is too far behind"}
@@ -305,7 +305,7 @@ func (d *desk) Read(_ context.Context, demand crm.Demand, fn func(*store.Reader)
 				return err
 			}
 			if demand.Level == crm.Session && (demand.Session.Rev > f.Rev || demand.Session.Node == deskNode && demand.Session.Seq > f.Seq) {
-				return &crm.Error{Code: crm.CodeStale, Message: "this node has not come that far"}
+				return &crm.Error{Code: crm.CodeStale, Message: "this node is behind the session token"}
 			}
 			rd, err := store.NewReader(tx, j)
 			if err != nil {
@@ -335,21 +335,21 @@ func (d *desk) Subscribe(ctx context.Context) <-chan crm.Change {
 
 func (d *desk) Ready() error { return d.unready }
 
-// pass lets the clock go on.
+// advance moves the clock forward.
 func (d *desk) pass(by time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.now = d.now.Add(by)
 }
 
-// clock is the clock of the server.
+// clock returns the server's current time.
 func (d *desk) clock() time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.now.Add(250 * time.Millisecond)
 }
 
-// A site is a desk behind a server.
+// A testServer is an HTTP server in front of a testNode.
 type site struct {
 	*desk
 	setup  setup
@@ -359,14 +359,14 @@ type site struct {
 	token  string
 }
 
-// A setup is what a site's server is made of.
+// A setup is the configuration of a testServer.
 type setup struct {
 	Config
 	Core   app.Config
 	Access accounts.Service
 }
 
-// newSite serves a desk; edit may change the setup.
+// newTestServer starts a testServer. edit, if not nil, changes its setup first.
 func newSite(tb testing.TB, edit func(*setup)) *site {
 	tb.Helper()
 	d := newDesk(tb)
@@ -387,7 +387,7 @@ func newSite(tb testing.TB, edit func(*setup)) *site {
 	return s
 }
 
-// restart replaces the server by one with a changed setup. edit may be nil.
+// restart replaces the server with one that uses the edited setup. edit may be nil.
 func (s *site) restart(edit func(*setup)) {
 	s.tb.Helper()
 	if edit != nil {
@@ -402,7 +402,7 @@ func (s *site) restart(edit func(*setup)) {
 	s.server = &checked{Server: server, tb: s.tb}
 }
 
-// constant is bad randomness for good tests.
+// constantRand is a deterministic source of random bytes.
 type constant struct{}
 
 func (constant) Read(b []byte) (int, error) {
@@ -412,7 +412,7 @@ func (constant) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// revOf and seqOf are what a token says, as decimal text and as a number.
+// revOf returns the revision in a record version, as decimal text. seqOf returns its sequence number.
 func revOf(tb testing.TB, token string) string {
 	tb.Helper()
 	t, err := crm.ParseToken(token)
@@ -427,7 +427,7 @@ func seqOf(tb testing.TB, token string) crm.Seq {
 	return t.Seq
 }
 
-// mustCreate makes a record through the API.
+// mustCreate creates a record through the API.
 func (s *site) mustCreate(tb testing.TB, entity string, fields api.Fields) client.Edited {
 	tb.Helper()
 	out, err := s.client.Create(tb.Context(), entity, fields, 0)
@@ -454,7 +454,7 @@ func (b broken) Read(context.Context, crm.Demand, func(*store.Reader) error) (cr
 	return crm.Freshness{}, b.err
 }
 
-// waitFor waits until cond holds of the desk.
+// waitFor waits until cond, called with the lock held, returns true.
 func (d *desk) waitFor(cond func() bool) {
 	for {
 		d.mu.Lock()

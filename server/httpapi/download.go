@@ -18,18 +18,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// pieceTimeout is how long a client may take to accept one piece of a download. A master keeps old
-// pages while it sends a backup, so a stalled client must not hold it forever.
+// chunkTimeout is the write timeout for one chunk of a download. A master cannot free old database pages
+// while it sends a backup, so a stalled client must time out.
 const pieceTimeout = time.Minute
 
-// download sends what write writes as a file. If write fails before its first byte, the client gets
-// the error. If it fails later, the connection is aborted, so that half a file does not look whole.
+// download streams the output of write as a file. If write fails before its first byte, the client gets
+// the error. If it fails later, the connection is aborted, so that a truncated file does not look
+// complete.
 func (x *exchange) download(media string, write func(io.Writer) error) error {
 	x.noDeadline()
 	x.Header().Set("Content-Type", media)
 	err := write(pieceWriter{x})
 	if err != nil && x.begun {
-		x.server.log.Warn("a download broke off", "path", x.route.path, "error", err)
+		x.server.log.Warn("download aborted", "path", x.route.path, "error", err)
 		panic(http.ErrAbortHandler)
 	}
 	return err
@@ -70,10 +71,12 @@ const (
 	mediaCSV   = "text/csv; charset=utf-8"
 )
 
-// pictures are the types that a browser may show in a page: none of them can hold a script.
+// inlineImageTypes are the media types that a browser may display inline. None of them can contain a
+// script.
 var pictures = map[string]bool{"image/png": true, "image/jpeg": true, "image/gif": true, "image/webp": true, "image/bmp": true}
 
-// sandbox keeps a browser from running anything of a file, whatever that is.
+// sandboxPolicy is a Content-Security-Policy that prevents a browser from executing anything in a
+// downloaded file.
 const sandbox = "default-src 'none'; sandbox"
 
 func attachment(x *exchange, in app.ByID) error {
@@ -95,10 +98,10 @@ func attachment(x *exchange, in app.ByID) error {
 
 type profileInput struct {
 	Kind     string       `query:"kind" required:"true" enum:"cpu,goroutine,heap"`
-	Duration api.Duration `query:"duration" doc:"Of a CPU profile, as 10s; at most 5m"`
+	Duration api.Duration `query:"duration" doc:"Duration of a CPU profile, such as 10s; at most 5m"`
 }
 
-// profile returns a profile for pprof. It has function names and counts, and no contents of memory.
+// profile returns a pprof profile. It contains function names and counts, but no memory contents.
 func profile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
 	var b bytes.Buffer
 	var err error
@@ -112,10 +115,10 @@ func profile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error
 
 func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
 	if d <= 0 || d > api.MaxProfile {
-		return app.Invalid("duration", "%q is not a time such as 10s, and at most %s", d, api.MaxProfile)
+		return app.Invalid("duration", "%q is not valid; use a duration such as 10s, up to %s", d, api.MaxProfile)
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: "another profile is being taken; wait until it has ended", Err: err}
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: "another CPU profile is in progress; try again when it has finished", Err: err}
 	}
 	defer pprof.StopCPUProfile()
 	select {

@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A clerk enters a customer again, is told, finds the pair, merges it, and reads, edits and
-// parts it under the old id.
+// A user enters a duplicate account, gets a warning, finds the pair and merges it. The old ID still works
+// for reads, edits and unmerging.
 func TestDuplicates(t *testing.T) {
 	s := newSite(t, nil)
 	ctx := t.Context()
@@ -45,7 +45,7 @@ func TestDuplicates(t *testing.T) {
 	if it, _, err := s.client.Get(ctx, "order", order.Item.ID, client.Asked{}); err != nil || it.Text("account") != old.Item.ID {
 		t.Errorf("the order: %+v, %v", it, err)
 	}
-	for _, token := range []string{"", double.Item.Token} { // a new page, and one that was open
+	for _, token := range []string{"", double.Item.Token} { // without a version, and with one from before the merge
 		edited, err := s.client.Patch(ctx, "account", double.Item.ID, token, api.Fields{"website": "https://acme.example/" + token}, 0)
 		must(t, err)
 		if edited.Outcome.Kind == "rejected" || edited.Item.ID != old.Item.ID {
@@ -60,36 +60,36 @@ func TestDuplicates(t *testing.T) {
 	parted, err := s.client.Restore(ctx, "account", double.Item.ID, 0)
 	must(t, err)
 	if parted.Item == nil || parted.Item.ID != double.Item.ID || parted.Item.Text("name") != "ACME" {
-		t.Fatalf("parted: %s", parted.Record)
+		t.Fatalf("unmerged: %s", parted.Record)
 	}
 	if it, _, err := s.client.Get(ctx, "account", old.Item.ID, client.Asked{}); err != nil || it.Text("name") != "Acme Lda" {
-		t.Errorf("the one that stayed: %+v, %v", it, err)
+		t.Errorf("the surviving record: %+v, %v", it, err)
 	}
 	if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 0 {
-		t.Errorf("a pair that was parted is listed again: %+v, %v", found, err)
+		t.Errorf("an unmerged pair is listed again: %+v, %v", found, err)
 	}
 
 	twin := s.mustCreate(t, "account", api.Fields{"name": "Harbour"})
 	if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 1 {
-		t.Fatalf("two of one name: %+v, %v", found, err)
+		t.Fatalf("two accounts with the same name: %+v, %v", found, err)
 	}
 	a, b := found.Items[0].Records[0].ID, found.Items[0].Records[1].ID
 	for range 2 {
 		said, err := s.client.Distinguish(ctx, "account", a, b, 0)
 		must(t, err)
 		if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 0 {
-			t.Errorf("a pair that is none is listed: %+v, %v", found, err)
+			t.Errorf("a dismissed pair is listed: %+v, %v", found, err)
 		}
 		_, err = s.client.Delete(ctx, "distinction", said.Item.ID, said.Item.Token, 0)
 		must(t, err)
 		if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 1 {
-			t.Errorf("after that was taken back: %+v, %v", found, err)
+			t.Errorf("after deleting the dismissal: %+v, %v", found, err)
 		}
 		a, b = b, a
 	}
-	s.run(t, scenario{name: "is not itself", method: "POST", path: "/api/v1/account/" + twin.Item.ID + "/distinguish", body: `{"from":"` + twin.Item.ID + `"}`, status: 400, code: "invalid"})
-	s.run(t, scenario{name: "of orders", method: "GET", path: "/api/v1/duplicates?entity=order", status: 400, code: "invalid", want: []string{"account, contact, lead"}})
-	s.run(t, scenario{name: "merge into nothing", method: "POST", path: "/api/v1/account/" + old.Item.ID + "/merge", body: `{"into":"` + none + `"}`, status: 404, code: "not_found"})
+	s.run(t, scenario{name: "dismiss a record against itself", method: "POST", path: "/api/v1/account/" + twin.Item.ID + "/distinguish", body: `{"from":"` + twin.Item.ID + `"}`, status: 400, code: "invalid"})
+	s.run(t, scenario{name: "unsupported entity", method: "GET", path: "/api/v1/duplicates?entity=order", status: 400, code: "invalid", want: []string{"account, contact, lead"}})
+	s.run(t, scenario{name: "merge into an unknown record", method: "POST", path: "/api/v1/account/" + old.Item.ID + "/merge", body: `{"into":"` + none + `"}`, status: 404, code: "not_found"})
 	s.run(t, scenario{name: "merge op", method: "POST", path: "/api/v1/mutations", status: 200, want: []string{`"records":[null]`},
 		body: `{"ops":[{"op":"merge","entity":"account","record":"` + double.Item.ID + `","into":"` + old.Item.ID + `"}]}`})
 }

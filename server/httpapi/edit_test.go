@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// An order and its lines stand or fall together.
+// The ops of a mutation, such as an order and its lines, are applied atomically.
 func TestMutations(t *testing.T) {
 	s := newSite(t, nil)
 	s.mustCreate(t, "account", api.Fields{"id": acme, "name": "Acme", "tags": []string{"red"}})
@@ -23,7 +23,7 @@ func TestMutations(t *testing.T) {
 		s.run(t, scenario{name: name, method: "POST", path: "/api/v1/mutations", body: body, status: status, code: code, want: want})
 	}
 	post("order with a bad line", `{"intent":"order.create","ops":[`+order+`,{"op":"create","entity":"order_line","fields":{"order":"`+lines+`"}}]}`, 422, "required")
-	s.run(t, scenario{name: "no half order", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
+	s.run(t, scenario{name: "no partial order", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
 	post("order with lines", `{"intent":"order.create","ops":[`+order+`,`+line+`,`+line+`]}`, 201, "", `"saved":"everywhere"`, `"records":[{"id":"`+lines, `"unit_price":{"amount":"3.50","currency":"EUR"}`)
 	post("every kind", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","fields":{"rating":"hot"}},
 		{"op":"set-add","entity":"account","record":"`+acme+`","fields":{"tags":["blue"]}},
@@ -34,19 +34,19 @@ func TestMutations(t *testing.T) {
 	post("guard of existence", `{"ops":[{"op":"delete","entity":"order","record":"`+lines+`"}],"guards":[{"kind":"exists","entity":"account","record":"`+acme+`"}]}`, 200, "", `"records":[null]`)
 	post("no ops", `{"intent":"x","ops":[]}`, 400, "invalid")
 	post("unknown member", `{"intents":"x","ops":[]}`, 400, "unknown_field", `did you mean \"intent\"`)
-	post("ops no list", `{"ops":{}}`, 400, "invalid", "want a list")
-	post("op no object", `{"ops":[1]}`, 400, "invalid", "ops[0]")
+	post("ops not a list", `{"ops":{}}`, 400, "invalid", "must be a list")
+	post("op not an object", `{"ops":[1]}`, 400, "invalid", "ops[0]")
 	post("unknown op", `{"ops":[{"op":"upsert","entity":"account","record":"`+acme+`"}]}`, 400, "invalid", "ops[0] op")
 	post("unknown entity", `{"ops":[`+line+`,{"op":"create","entity":"ordr"}]}`, 404, "unknown_entity", `"item":"ops[1] ordr"`, `did you mean \"order\"`)
 	post("unknown field", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","fields":{"ratign":"hot"}}]}`, 400, "unknown_field", "ops[0] ratign")
 	post("bad record", `{"ops":[{"op":"patch","entity":"account","record":"7","fields":{"rating":"hot"}}]}`, 400, "invalid")
-	post("bad seen", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","seen":"x","fields":{"rating":"hot"}}]}`, 400, "invalid")
+	post("bad version", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","seen":"x","fields":{"rating":"hot"}}]}`, 400, "invalid")
 	post("absent record", `{"ops":[{"op":"patch","entity":"account","record":"`+none+`","fields":{"rating":"hot"}}]}`, 404, "not_found")
 	post("bad guard", `{"ops":[`+line+`],"guards":[{"kind":"never","entity":"account","record":"`+acme+`"}]}`, 400, "invalid", "guards[0] kind")
 	post("guard of unknown field", `{"ops":[`+line+`],"guards":[{"kind":"equals","entity":"account","record":"`+acme+`","field":"nam"}]}`, 400, "unknown_field")
 }
 
-// Who types an order sees what it comes to before it is saved, by the arithmetic that will count.
+// A preview computes an order's totals exactly as saving would, but saves nothing.
 func TestMutations_Try(t *testing.T) {
 	s := newSite(t, nil)
 	s.mustCreate(t, "account", api.Fields{"id": acme, "name": "Acme"})
@@ -56,11 +56,11 @@ func TestMutations_Try(t *testing.T) {
 	}
 	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/try", body: ops("0.1"), status: 200,
 		want: []string{`"total":{"amount":"1.14","currency":"EUR"}`, `"tax_amount":{"amount":"0.19"`, `"amount":{"amount":"0.95"`}})
-	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/try", body: ops("10"), status: 400, code: "invalid", want: []string{"more than the whole price"}})
-	s.run(t, scenario{name: "nothing was made", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
+	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/try", body: ops("10"), status: 400, code: "invalid", want: []string{"more than the full price"}})
+	s.run(t, scenario{name: "nothing was saved", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
 }
 
-// A token that is not current is no error: the edit is judged field by field.
+// A stale record version is not an error: the edit is merged field by field.
 func TestConcurrentEdits(t *testing.T) {
 	s := newSite(t, nil)
 	made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
@@ -82,14 +82,14 @@ func TestConcurrentEdits(t *testing.T) {
 	list, err := s.client.Attention(t.Context(), client.Watch{Kind: "conflict", Record: id})
 	must(t, err)
 	if len(list.Items) != 1 {
-		t.Fatalf("attention list: %+v", list.Items)
+		t.Fatalf("review queue: %+v", list.Items)
 	}
 	a := list.Items[0]
 	if string(a.Kept.Value) != `"hot"` || a.Kept.Actor != "ana" || string(a.Lost.Value) != `"warm"` || a.Lost.Actor != "far" || a.Title != "Acme" || a.Label != "Rating" {
 		t.Errorf("item: %+v", a)
 	}
 	if got := strings.Join(a.Takes, " "); got != "lost kept dismiss" {
-		t.Errorf("takes %s", got)
+		t.Errorf("got actions %s, want lost kept dismiss", got)
 	}
 	done, err := s.client.Resolve(t.Context(), a.ID, "lost", 0)
 	must(t, err)
@@ -100,7 +100,7 @@ func TestConcurrentEdits(t *testing.T) {
 	if crm.CodeOf(err) != crm.CodeGuard {
 		t.Errorf("resolved twice: %v", err)
 	}
-	// Having seen everything, the same author overwrites without a conflict.
+	// An edit based on the current version overwrites without a conflict.
 	out, err = s.client.Patch(t.Context(), "account", id, "", api.Fields{"rating": "cold"}, 0)
 	must(t, err)
 	if out.Outcome.Kind != "accepted" {
@@ -115,7 +115,7 @@ func entityByID(t *testing.T, s *site, id crm.EntityID) *crm.Entity {
 	return schema.EntityByID(id)
 }
 
-// A refused edit can be applied again once what it broke is mended.
+// A rejected edit can be reapplied once the cause is fixed.
 func TestAttentionApply(t *testing.T) {
 	s := newSite(t, nil)
 	first := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
@@ -127,7 +127,7 @@ func TestAttentionApply(t *testing.T) {
 	must(t, err)
 	a := list.Items[0]
 	if len(list.Items) != 1 || len(a.Ops) != 1 || a.Ops[0].Op != "create" || strings.Join(a.Takes, " ") != "apply dismiss" {
-		t.Fatalf("attention: %+v", list.Items)
+		t.Fatalf("review queue: %+v", list.Items)
 	}
 	_, err = s.client.Patch(t.Context(), "user", first.Item.ID, "", api.Fields{"email": "ana.old@example.com"}, 0)
 	must(t, err)
@@ -166,13 +166,13 @@ func TestAttentionDismiss(t *testing.T) {
 	list, err := s.client.Attention(t.Context(), client.Watch{})
 	must(t, err)
 	item := "/api/v1/attention/" + list.Items[0].ID + "/resolve"
-	s.run(t, scenario{name: "unknown take", method: "POST", path: item, body: `{"take":"both"}`, status: 400, code: "invalid", want: []string{"apply, dismiss"}})
-	s.run(t, scenario{name: "no value to take", method: "POST", path: item, body: `{"take":"lost"}`, status: 400, code: "invalid"})
+	s.run(t, scenario{name: "unknown action", method: "POST", path: item, body: `{"take":"both"}`, status: 400, code: "invalid", want: []string{"apply, dismiss"}})
+	s.run(t, scenario{name: "action does not apply", method: "POST", path: item, body: `{"take":"lost"}`, status: 400, code: "invalid"})
 	s.run(t, scenario{name: "dismiss", method: "POST", path: item, body: `{"take":"dismiss"}`, status: 200, want: []string{`"status":"dismissed"`}})
 }
 
-// An edit at a branch whose line is cut is saved here, visible at once, and
-// everywhere once the master decides.
+// An edit at an offline branch is "saved here" and visible immediately. It is "saved everywhere" once the
+// master commits it.
 func TestSavedHere(t *testing.T) {
 	s := newSite(t, nil)
 	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
@@ -187,9 +187,9 @@ func TestSavedHere(t *testing.T) {
 	if it.Text("rating") != "hot" || f.Pending != 1 || f.Connected {
 		t.Errorf("read own write: %s, %+v", it.Fields["rating"], f)
 	}
-	s.run(t, scenario{name: "waits in vain", method: "PATCH", path: "/api/v1/account/" + made.Item.ID + "?wait=decided&timeout=1ms", body: `{"rating":"cold"}`,
+	s.run(t, scenario{name: "wait times out", method: "PATCH", path: "/api/v1/account/" + made.Item.ID + "?wait=decided&timeout=1ms", body: `{"rating":"cold"}`,
 		status: 202, want: []string{`"saved":"here"`, `"outcome":null`}, wantHeader: map[string]string{"Tradepost-Saved": "here"}})
-	s.run(t, scenario{name: "refused here", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required", notWant: []string{"outcome"}})
+	s.run(t, scenario{name: "rejected locally", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required", notWant: []string{"outcome"}})
 	answered := make(chan client.Edited)
 	go func() {
 		defer close(answered)
@@ -207,7 +207,7 @@ func TestSavedHere(t *testing.T) {
 	it, f, err = s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{})
 	must(t, err)
 	if it.Text("rating") != "warm" || f.Pending != 0 || seqOf(t, it.Token) != 0 {
-		t.Errorf("after the master: %s %s %+v", it.Fields["rating"], it.Token, f)
+		t.Errorf("after the commit: %s %s %+v", it.Fields["rating"], it.Token, f)
 	}
 }
 
@@ -228,6 +228,6 @@ func TestItem_RoundTrip(t *testing.T) {
 	var again api.Item
 	must(t, json.Unmarshal(out, &again))
 	if !reflect.DeepEqual(again, it) {
-		t.Errorf("%+v comes back as %+v", it, again)
+		t.Errorf("%+v round-trips to %+v", it, again)
 	}
 }

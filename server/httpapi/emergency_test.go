@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
-// Who needs more in an emergency asks, somebody else approves, and it is seen who did what then.
+// Break-glass access needs a second user's approval, and its use is marked in the audit log.
 func TestEmergency(t *testing.T) {
 	m := newRightsSite(t)
 	dir := t.TempDir()
@@ -33,7 +33,7 @@ func TestEmergency(t *testing.T) {
 	ask(service, `{"role":"sales","reason":"x","minutes":90}`, 400)
 	ask(service, `{"role":"king","reason":"x"}`, 400)
 	ask(service, `{"role":"sales"}`, 422)
-	id := ask(service, `{"role":"sales","reason":"Nobody of sales is here","ticket":"T-7"}`, 201)
+	id := ask(service, `{"role":"sales","reason":"No salesperson is available","ticket":"T-7"}`, 201)
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
 	m.do(t, service, "POST", "/api/v1/emergencies/"+id+"/approve", "", 403)
 	m.do(t, service, "PATCH", "/api/v1/emergency/"+id, `{"approved_by":"manager@example.com"}`, 403)
@@ -45,28 +45,28 @@ func TestEmergency(t *testing.T) {
 	w := httptest.NewRecorder()
 	m.server.ServeHTTP(w, r)
 	if w.Code != 200 || !strings.HasPrefix(w.Header().Get("Tradepost-Emergency"), "sales; until=") {
-		t.Errorf("in the emergency: %d %v", w.Code, w.Header())
+		t.Errorf("with break-glass access: %d %v", w.Code, w.Header())
 	}
 	must(t, m.setup.Core.Audit.Close())
 	marked := 0
 	for f, err := range audit.Read(dir, audit.Query{Actor: service}) {
 		must(t, err)
-		if strings.HasPrefix(f.Reason, "emergency "+id) {
+		if strings.HasPrefix(f.Reason, "break-glass "+id) {
 			marked++
 		}
 	}
 	if marked != 1 {
-		t.Errorf("%d looks are marked", marked)
+		t.Errorf("got %d audit events marked as break-glass, want 1", marked)
 	}
 	m.restart(func(c *setup) { c.Core.Audit = nil })
-	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention", "", 200); !strings.Contains(answer, `"code":"emergency"`) || !strings.Contains(answer, "approved by manager@example.com: Nobody of sales is here") {
-		t.Errorf("to be looked at: %s", answer)
+	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention", "", 200); !strings.Contains(answer, `"code":"emergency"`) || !strings.Contains(answer, "approved by manager@example.com: No salesperson is available") {
+		t.Errorf("review queue lacks the break-glass item: %s", answer)
 	}
 	m.do(t, service, "POST", "/api/v1/emergencies/"+id+"/end", "", 200)
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 404)
 
-	m.hold() // as a branch that hears from no master
-	ask(service, `{"role":"admin","reason":"The line is down"}`, 403)
-	ask(service, `{"role":"sales","reason":"The line is down"}`, 201)
+	m.hold() // simulates an offline branch
+	ask(service, `{"role":"admin","reason":"The branch is offline"}`, 403)
+	ask(service, `{"role":"sales","reason":"The branch is offline"}`, 201)
 	m.do(t, service, "GET", "/api/v1/opportunity", "", 200)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// An exchange is one request and its response. It holds the response back until the call is in the
+// An exchange is one request and its response. It sends nothing until the call has been written to the
 // audit log.
 type exchange struct {
 	http.ResponseWriter
@@ -25,14 +25,15 @@ type exchange struct {
 	server *Server
 	route  *route
 	call   app.Call
-	owes   identity.Debt    // what the caller's session still lacks
+	owes   identity.Debt    // the MFA step that the caller's session has yet to complete
+	demo   bool             // the caller signed in with a demo link
 	span   *tracing.Request // nil: not traced
 	page   *page
 
 	status  int
-	outcome crm.Code // of the error that is sent; "": success
-	begun   bool     // the status has left
-	blocked error    // why nothing may leave
+	outcome crm.Code // code of the error response; "": success
+	begun   bool     // the status and headers have been sent
+	blocked error    // if set, the reason why the response must not be sent
 }
 
 func (x *exchange) ctx() context.Context { return x.r.Context() }
@@ -50,7 +51,7 @@ func (x *exchange) Write(b []byte) (int, error) {
 	return x.ResponseWriter.Write(b)
 }
 
-// FlushError is the hook of http.ResponseController.
+// FlushError implements flushing for http.ResponseController.
 func (x *exchange) FlushError() error {
 	if err := x.begin(); err != nil {
 		return err
@@ -61,10 +62,10 @@ func (x *exchange) FlushError() error {
 // Unwrap lets http.ResponseController reach the connection.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
-// headerEmergency names the role that the caller has by break-glass access, and its end.
+// headerBreakGlass names the role that the caller holds through break-glass access, and when it expires.
 const headerEmergency = "Tradepost-Emergency"
 
-// begin logs the call and sends the status.
+// begin writes the audit event, then sends the status and headers.
 func (x *exchange) begin() error {
 	if x.begun || x.blocked != nil {
 		return x.blocked
@@ -84,7 +85,7 @@ func (x *exchange) begin() error {
 	return nil
 }
 
-// end sends a response without a body, or the reason why the response may not leave.
+// end completes a response that has no body. If the response is blocked, end sends the reason instead.
 func (x *exchange) end() {
 	if err := x.begin(); err != nil {
 		x.call.Unlogged()
@@ -93,8 +94,8 @@ func (x *exchange) end() {
 	}
 }
 
-// A page holds the memory of one response. Pages are reused, because a point read takes a few
-// microseconds and would mostly allocate.
+// A responseBuffer holds the body and headers of one response. Buffers are pooled, because allocation
+// would dominate a point read, which takes a few microseconds.
 type page struct {
 	body    []byte
 	headers headerBlock
@@ -102,7 +103,7 @@ type page struct {
 
 var pages = sync.Pool{New: func() any { return &page{body: make([]byte, 0, 4<<10)} }}
 
-// maxKept is the largest body, in bytes, whose memory is reused.
+// maxPooledBody is the capacity, in bytes, of the largest body buffer that is reused.
 const maxKept = 64 << 10
 
 func (p *page) free() {
@@ -161,7 +162,7 @@ func writtenStatus(w app.Written) int {
 	return http.StatusOK
 }
 
-// sendJSON writes a body with the headers that describe its state, or 304 if the client has it.
+// sendJSON writes a JSON body with its freshness and ETag headers, or 304 if the client's copy is current.
 func (x *exchange) sendJSON(status int, body []byte) {
 	b, version := &x.page.headers, x.call.Version
 	if f := x.call.Freshness; f != nil {
@@ -210,10 +211,10 @@ func (x *exchange) measure(start time.Time, err error) {
 	}
 }
 
-// noDeadline lifts the time limits off a request that takes long.
+// noDeadline removes the read and write deadlines of a long-running request.
 func (x *exchange) noDeadline() {
 	control := http.NewResponseController(x)
-	if control.SetReadDeadline(time.Time{}) == nil { // a writer without deadlines has none to lift
+	if control.SetReadDeadline(time.Time{}) == nil { // fails if the writer does not support deadlines
 		_ = control.SetWriteDeadline(time.Time{})
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// A file comes in pieces, goes on after a break, is seen only when it is whole, and runs nowhere.
+// An upload is chunked and resumable, the file is listed only when it is complete, and a browser cannot
+// execute it.
 func TestFiles(t *testing.T) {
 	s := newSite(t, func(c *setup) { c.MaxFile = 1 << 20 })
 	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
@@ -32,18 +33,18 @@ func TestFiles(t *testing.T) {
 		return out
 	}
 	if got := put(0, content[:catalog.PartSize+100]); got.At != catalog.PartSize || got.Done {
-		t.Errorf("after a part and a bit: %+v", got)
+		t.Errorf("after slightly more than one part: %+v", got)
 	}
 	if got := put(7, content); got.At != catalog.PartSize {
-		t.Errorf("bytes from elsewhere were taken: %+v", got)
+		t.Errorf("bytes at the wrong offset were accepted: %+v", got)
 	}
 	if files, err := s.client.Files(t.Context(), "account", account); err != nil || len(files) != 0 {
-		t.Errorf("half a file is shown: %v, %v", files, err)
+		t.Errorf("an incomplete file is listed: %v, %v", files, err)
 	}
 	done, err := s.client.Attach(t.Context(), "account", account, head, bytes.NewReader(content))
 	must(t, err)
 	if done.ID != begun.ID || !done.Done || done.At != head.Size {
-		t.Errorf("went on with %+v, want all of %s", done, begun.ID)
+		t.Errorf("resumed upload: got %+v, want file %s complete", done, begun.ID)
 	}
 
 	files, err := s.client.Files(t.Context(), "account", account)
@@ -61,16 +62,16 @@ func TestFiles(t *testing.T) {
 	}
 	var got bytes.Buffer
 	if _, err := got.ReadFrom(resp.Body); err != nil || !bytes.Equal(got.Bytes(), content) {
-		t.Errorf("%d bytes came back of %d: %v", got.Len(), len(content), err)
+		t.Errorf("downloaded %d bytes, want %d: %v", got.Len(), len(content), err)
 	}
 
 	_, err = s.client.Attach(t.Context(), "account", account, client.FileHead{Name: "film", Size: 2 << 20, ModifiedAt: noon}, bytes.NewReader(nil))
 	if err == nil || !strings.Contains(err.Error(), "1048576") {
-		t.Errorf("too long a file: %v", err)
+		t.Errorf("oversized file: %v", err)
 	}
 }
 
-// Half of one file and half of another never become one.
+// An upload resumes only for the same file, so that parts of different files are never mixed.
 func TestFiles_GoOnOnlyWithTheSame(t *testing.T) {
 	s := newSite(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Harbour"}).Item.ID
@@ -83,15 +84,15 @@ func TestFiles_GoOnOnlyWithTheSame(t *testing.T) {
 	}
 	bare := map[string]any{"name": "plan.txt", "size": 100_000}
 	if first := begin(bare); begin(bare) == first {
-		t.Error("a file of which nobody knows when it was changed goes on with another one")
+		t.Error("a file without a modification time resumed an earlier upload")
 	}
 	dated := map[string]any{"name": "plan.txt", "size": 100_000, "modified_at": noon}
 	if first := begin(dated); begin(dated) != first {
-		t.Error("the same file begins anew")
+		t.Error("the same file did not resume its upload")
 	}
 }
 
-// Who sees a record sees its files, and who edits it adds some. Customers see none.
+// Read access to a record allows reading its files, and edit access allows attaching and deleting them.
 func TestFiles_FollowTheirRecord(t *testing.T) {
 	m := newRightsSite(t)
 	m.do(t, "system", "POST", "/api/v1/right", `{"role":"sole","entity":"*","read":"own","create":"own","edit":"own","delete":"own","export":"none","reveal":"none"}`, 201)
@@ -106,7 +107,7 @@ func TestFiles_FollowTheirRecord(t *testing.T) {
 		must(t, json.Unmarshal(out.Record, &record))
 		return record.ID
 	}
-	his := made("sole@example.com", "/api/v1/account", `{"name":"His","territory":"lis"}`)
+	his := made("sole@example.com", "/api/v1/account", `{"name":"Owned","territory":"lis"}`)
 	others := made("system", "/api/v1/account", `{"name":"Others"}`)
 	attach := func(actor, account string, want int) (out api.Stored) {
 		t.Helper()
@@ -140,7 +141,7 @@ func TestFiles_FollowTheirRecord(t *testing.T) {
 		t.Errorf("the list of files: %s", list)
 	}
 	if status, _ := m.ask("auditor@example.com", "DELETE", "/api/v1/file/"+file.ID, ""); status != 403 {
-		t.Errorf("who may not edit the account deletes its file: %d", status)
+		t.Errorf("deleting a file without edit access to its account: got %d, want 403", status)
 	}
 	m.do(t, "sole@example.com", "DELETE", "/api/v1/file/"+file.ID, "", 200)
 	m.do(t, "sole@example.com", "POST", "/api/v1/file/"+file.ID+"/restore", "", 200)

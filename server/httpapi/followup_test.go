@@ -8,7 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// From the quote to the money, and some of it back, without typing a line twice.
+// A quote converts to an order, shipments, invoices and a credit note, and the lines are copied at each
+// step.
 func TestFollowUp(t *testing.T) {
 	s := newSite(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -17,7 +18,7 @@ func TestFollowUp(t *testing.T) {
 	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 1, "product": net, "quantity": "3", "unit_price": "33.33 EUR", "tax_rate": "23"})
 	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "0.1", "tax_rate": "6"})
 
-	// next makes the next document and returns it.
+	// next checks a conversion and returns the new document.
 	next := func(got client.Mutated, err error) *api.Item {
 		t.Helper()
 		must(t, err)
@@ -53,7 +54,7 @@ func TestFollowUp(t *testing.T) {
 	again := api.FollowUpText{Lines: api.Fields{"2": "0.5"}}
 	next(s.client.Ship(t.Context(), order.ID, again, 0))
 	if _, err := s.client.Ship(t.Context(), order.ID, again, 0); crm.CodeOf(err) != crm.CodeExists {
-		t.Errorf("half a case, asked for twice: %v", err)
+		t.Errorf("repeating a partial shipment: %v", err)
 	}
 	seen, _, err := s.client.Overview(t.Context(), "account", acme, 0)
 	must(t, err)
@@ -84,11 +85,11 @@ func TestFollowUp_Refuses(t *testing.T) {
 	s.mustCreate(t, "order_line", api.Fields{"order": order, "line_number": 1, "quantity": "3"})
 	path := "/api/v1/order/" + order
 	for _, c := range []scenario{
-		{name: "no order", path: "/api/v1/order/" + none + "/ship", body: `{}`, status: 404, code: "not_found"},
-		{name: "too much", path: path + "/ship", body: `{"lines":{"1":4}}`, status: 400, code: "invalid", want: []string{"4 wanted, 3 left"}},
-		{name: "no line", path: path + "/ship", body: `{"lines":{"7":null}}`, status: 404, code: "not_found"},
-		{name: "no number", path: path + "/ship", body: `{"lines":{"1":"many"}}`, status: 400, code: "invalid"},
-		{name: "no lines", path: path + "/ship", body: `{"lines":[1]}`, status: 400, code: "invalid"},
+		{name: "unknown order", path: "/api/v1/order/" + none + "/ship", body: `{}`, status: 404, code: "not_found"},
+		{name: "too much", path: path + "/ship", body: `{"lines":{"1":4}}`, status: 400, code: "invalid", want: []string{"4 requested, 3 remaining"}},
+		{name: "unknown line", path: path + "/ship", body: `{"lines":{"7":null}}`, status: 404, code: "not_found"},
+		{name: "quantity not a number", path: path + "/ship", body: `{"lines":{"1":"many"}}`, status: 400, code: "invalid"},
+		{name: "lines not an object", path: path + "/ship", body: `{"lines":[1]}`, status: 400, code: "invalid"},
 		{name: "unknown member", path: path + "/ship", body: `{"shipped":true}`, status: 400, code: "unknown_field"},
 		{name: "unknown field", path: path + "/invoice", body: `{"fields":{"duedate":"2026-12-01"}}`, status: 400, code: "unknown_field", want: []string{"fields duedate"}},
 		{name: "nothing shipped", path: path + "/invoice", body: `{"shipped":true}`, status: 400, code: "invalid", want: []string{"nothing is left"}},

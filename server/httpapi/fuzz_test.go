@@ -19,11 +19,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// abuse is where a collection of hostile inputs may lie beside the repository.
+// hostileInputs is the path of an optional corpus of hostile inputs outside the repository.
 const abuse = "../../../shared/data/abuse"
 
-// What encoding/json refuses or would change is refused; the rest is read as it
-// stands.
+// parseObject rejects input that encoding/json would reject or alter, and returns all other input
+// unchanged.
 func FuzzParseObject(f *testing.F) {
 	for _, seed := range []string{`{}`, `{"a":1}`, ` { "a" : [ {"b":null} , "x\n" ] , "c" : -1.5e3 } `, `{"a":"\ud83d\ude00"}`, `{"a":"\ud83d"}`, `{"a":"\ude00"}`, `{"a":1,"A":2}`, `[]`, `{"":{}}`, `{"a":"\\u"}`} {
 		f.Add([]byte(seed))
@@ -38,7 +38,7 @@ func FuzzParseObject(f *testing.F) {
 		}
 		var want map[string]json.RawMessage
 		if err := json.Unmarshal(body, &want); err != nil {
-			t.Fatalf("%q is read, but not by encoding/json: %v", body, err)
+			t.Fatalf("%q is accepted, but encoding/json rejects it: %v", body, err)
 		}
 		if len(want) != len(in) {
 			t.Fatalf("%q: %d members, want %d", body, len(in), len(want))
@@ -65,24 +65,25 @@ func FuzzHeaders(f *testing.F) {
 				d.Session = crm.Mark{}
 			}
 			if err != nil || back != d && d.Level != crm.Session {
-				t.Fatalf("%v comes back as %v, %v", d, back, err)
+				t.Fatalf("%v round-trips to %v, %v", d, back, err)
 			}
 		} else if crm.CodeOf(err) != crm.CodeInvalid {
 			t.Fatal(err)
 		}
 		if token, err := parseIfMatch(match); err == nil && token != nil {
 			if back, err := crm.ParseToken(token.String()); err != nil || back != *token {
-				t.Fatalf("%v comes back as %v, %v", token, back, err)
+				t.Fatalf("%v round-trips to %v, %v", token, back, err)
 			}
 		}
 	})
 }
 
-// Naughty strings come back byte for byte or are refused with a problem.
+// Each string of the Big List of Naughty Strings either round-trips unchanged or is rejected with a client
+// error.
 func TestNaughtyStrings(t *testing.T) {
 	raw, err := os.ReadFile(filepath.Join(abuse, "blns", "blns.base64.json"))
 	if errors.Is(err, fs.ErrNotExist) {
-		t.Skip("the collection of hostile inputs is not beside the repository")
+		t.Skip("the corpus of hostile inputs is not installed")
 	}
 	must(t, err)
 	var list []string
@@ -92,7 +93,7 @@ func TestNaughtyStrings(t *testing.T) {
 	for _, encoded := range list {
 		text, err := base64.StdEncoding.DecodeString(encoded)
 		must(t, err)
-		whole += b2i(utf8.Valid(text)) // the collection breaks long strings anywhere
+		whole += b2i(utf8.Valid(text)) // the corpus splits long strings, even inside a character
 		made, err := s.client.Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
 		if err != nil {
 			if code := crm.CodeOf(err); code != crm.CodeInvalid && code != crm.CodeTooLarge {
@@ -119,13 +120,13 @@ func b2i(b bool) int {
 	return 0
 }
 
-// The JSON test suite: n_ must be refused, y_ that are objects must be read,
-// and nothing may crash.
+// In the JSON test suite, n_ files must be rejected, y_ files that hold an object must be accepted, and
+// nothing may panic.
 func TestJSONSuite(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(abuse, "json", "test_parsing", "*.json"))
 	must(t, err)
 	if len(files) == 0 {
-		t.Skip("the collection of hostile inputs is not beside the repository")
+		t.Skip("the corpus of hostile inputs is not installed")
 	}
 	for _, file := range files {
 		body, err := os.ReadFile(file)
@@ -142,7 +143,7 @@ func TestJSONSuite(t *testing.T) {
 
 func logTo(b *strings.Builder) *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
 
-// fetch reads url over one connection.
+// fetch benchmarks GET requests to url over one connection.
 func fetch(b *testing.B, url, token string) {
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()

@@ -11,11 +11,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// MaxBounded is the largest max of a bounded read.
+// MaxBounded is the largest staleness bound that a bounded read may request.
 const MaxBounded = 24 * time.Hour
 
-// parseDemand reads the two headers that say what a read must have seen. A
-// session mark alone asks for a session read.
+// parseDemand parses the consistency and session headers. A session token without a consistency level
+// implies session consistency.
 func parseDemand(h http.Header) (crm.Demand, error) {
 	level, session := h.Get(api.HeaderConsistency), h.Get(api.HeaderSession)
 	d := crm.Demand{Level: crm.Local}
@@ -29,7 +29,7 @@ func parseDemand(h http.Header) (crm.Demand, error) {
 	name, param, _ := strings.Cut(level, ";")
 	name, param = strings.TrimSpace(name), strings.TrimSpace(param)
 	if name != string(crm.Bounded) && param != "" {
-		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "only bounded takes a parameter")
+		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "only the bounded level takes a parameter")
 	}
 	switch crm.Level(name) {
 	case "":
@@ -37,7 +37,7 @@ func parseDemand(h http.Header) (crm.Demand, error) {
 		d.Level = crm.Level(name)
 	case crm.Session:
 		if session == "" {
-			return crm.Demand{}, app.Invalid(api.HeaderSession, "a session read names a mark; take it from the header %s of an answer", api.HeaderMark)
+			return crm.Demand{}, app.Invalid(api.HeaderSession, "a session read requires a session token; copy it from the %s header of an earlier response", api.HeaderMark)
 		}
 	case crm.Bounded:
 		return parseBounded(d, param)
@@ -51,20 +51,20 @@ func parseBounded(d crm.Demand, param string) (crm.Demand, error) {
 	text, ok := strings.CutPrefix(param, "max=")
 	age, err := time.ParseDuration(text)
 	if !ok || err != nil || age <= 0 || age > MaxBounded {
-		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "a bounded read says how old its answer may be, as bounded;max=5s, and at most %s", MaxBounded)
+		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "a bounded read requires a maximum staleness, such as bounded;max=5s, up to %s", MaxBounded)
 	}
 	d.Level, d.MaxStale = crm.Bounded, age
 	return d, nil
 }
 
-// parseIfMatch reads the token that an edit's author had seen; nil means what
-// this node shows now.
+// parseIfMatch parses the record version that an edit is based on. Nil means the current version at this
+// node.
 func parseIfMatch(header string) (*crm.Token, error) {
 	text := strings.TrimSpace(header)
 	if text == "" || text == "*" {
 		return nil, nil
 	}
-	bare := strings.TrimPrefix(text, "W/") // a proxy that compresses weakens tags
+	bare := strings.TrimPrefix(text, "W/") // compressing proxies turn strong ETags into weak ones
 	if n := len(bare); n >= 2 && bare[0] == '"' && bare[n-1] == '"' {
 		bare = bare[1 : n-1]
 	}
@@ -80,8 +80,8 @@ func crmMessage(err error) string {
 	return e.Message
 }
 
-// A headerBlock is what every read answers with. All values share one
-// string and one slice, because a point read is mostly made of such costs.
+// A headerBlock collects the response headers of a read. All values share one string and one slice,
+// because allocations dominate the cost of a point read.
 type headerBlock struct {
 	text  []byte
 	names []string
@@ -101,7 +101,7 @@ func (b *headerBlock) set(h http.Header) {
 	}
 }
 
-// freshness appends the headers that say what an answer was read from.
+// freshness appends the headers that describe the state that was read.
 func (b *headerBlock) freshness(f crm.Freshness, now time.Time) {
 	b.text = api.AppendMark(b.text, f.Mark)
 	b.end(api.HeaderMark)
@@ -117,5 +117,5 @@ func (b *headerBlock) freshness(f crm.Freshness, now time.Time) {
 	b.end(api.HeaderConnected)
 }
 
-// staleness is how long ago the master was where f is, 0 if f is of the future.
+// staleness returns the age of the state that f describes, or 0 if f.AsOf is in the future.
 func staleness(f crm.Freshness, now time.Time) time.Duration { return max(0, now.Sub(f.AsOf)) }

@@ -11,19 +11,19 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// The two forms of the header: a String of RFC 9651, as the IETF draft asks, and the bare token
-// that most clients send.
+// The header has two forms: an RFC 9651 String, as the IETF draft requires, and the unquoted token that
+// most clients send.
 var (
 	quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
 	bareKey   = regexp.MustCompile(`^[^"\\,\s]+$`)
 	unescape  = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 )
 
-// idempotencyKey returns the idempotency key of a POST, PATCH or DELETE, or nil if it has none. It
-// reads the body and puts it back.
+// idempotencyKey returns the idempotency key of a POST, PATCH or DELETE, or nil if it has none. It reads
+// the body and restores it for the handler.
 //
-// Two requests are the same if method, path, query, If-Match and body are. The parameters wait and
-// timeout do not count, because they change only when the answer comes.
+// Two requests are the same if their method, path, query, If-Match header and body are equal. The wait and
+// timeout parameters are ignored, because they only affect when the response is sent.
 func idempotencyKey(rt *route, r *http.Request) (*app.IdempotencyKey, error) {
 	values := r.Header[api.HeaderIdempotencyKey]
 	if len(values) == 0 || !api.TakesIdempotencyKey(r.Method) {
@@ -41,7 +41,7 @@ func idempotencyKey(rt *route, r *http.Request) (*app.IdempotencyKey, error) {
 	if rt.in.body != readerType { // an upload is streamed, and the job compares its checksum
 		var err error
 		if body, err = io.ReadAll(io.LimitReader(r.Body, api.MaxBody+1)); err != nil {
-			return nil, app.Invalid("body", "could not be read to its end: %v", err)
+			return nil, app.Invalid("body", "cannot read the request body: %v", err)
 		}
 		r.Body = struct {
 			io.Reader

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
-// told puts on the attention list what the server does beside answering.
+// flushAlerts writes the server's queued alerts to the review queue.
 func (s *site) told(t *testing.T) {
 	t.Helper()
 	ended, cancel := context.WithCancel(t.Context())
@@ -20,8 +20,8 @@ func (s *site) told(t *testing.T) {
 	must(t, s.server.cfg.App.Run(ended))
 }
 
-// Who carries off more than anybody needs is stopped before the answer leaves, and those are told
-// who look after that, until an administrator lets him go on.
+// A user who exceeds the read quota is blocked before the response is sent, and auditors get an alert. An
+// administrator can unblock the user.
 func TestInsider(t *testing.T) {
 	m := newRightsSite(t)
 	m.restart(func(c *setup) {
@@ -44,30 +44,31 @@ func TestInsider(t *testing.T) {
 	sales("/api/v1/account?limit=20&sort=name", 200, "Customer 19")
 	sales("/api/v1/account?limit=20&sort=name", 200, "Customer 19")
 	if answer := sales("/api/v1/account?limit=35&sort=name", 403, `"code":"step_up_required"`); strings.Contains(answer, "Customer") {
-		t.Errorf("the answer has left: %s", answer)
+		t.Errorf("the response contains records: %s", answer)
 	}
 	sales("/api/v1/account?limit=50&sort=name", 429, `"code":"too_many_records"`)
-	if answer := sales("/api/v1/search?q=customer", 429, "ask an administrator"); strings.Contains(answer, "Customer") {
-		t.Errorf("the answer has left: %s", answer)
+	if answer := sales("/api/v1/search?q=customer", 429, "contact an administrator"); strings.Contains(answer, "Customer") {
+		t.Errorf("the response contains records: %s", answer)
 	}
 	m.told(t)
-	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention?kind=alert", "", 200); strings.Count(answer, `"actor":"sales@example.com"`) != 2 || !strings.Contains(answer, "different records in this hour") {
-		t.Errorf("the auditor is told %s", answer)
+	if answer := m.do(t, "auditor@example.com", "GET", "/api/v1/attention?kind=alert", "", 200); strings.Count(answer, `"actor":"sales@example.com"`) != 2 || !strings.Contains(answer, "distinct records this hour") {
+		t.Errorf("unexpected alerts for the auditor: %s", answer)
 	}
 	var list struct{ Items []api.Watched }
 	must(t, json.Unmarshal([]byte(m.do(t, "admin@example.com", "GET", "/api/v1/insider", "", 200)), &list))
 	if len(list.Items) == 0 || list.Items[0].Actor != "sales@example.com" || list.Items[0].State != "block" {
-		t.Errorf("watched: %+v", list.Items)
+		t.Errorf("read volumes: %+v", list.Items)
 	}
 	m.do(t, "admin@example.com", "POST", "/api/v1/insider/sales@example.com/lift", "", 204)
 	m.do(t, "admin@example.com", "POST", "/api/v1/insider/sales@example.com/lift", "", 404)
 	sales("/api/v1/attention", 200, `{"items":[]}`)
 	if status, answer := m.ask("auditor@example.com", "GET", "/api/v1/export?entity=account&format=jsonl", ""); status != 429 || strings.Contains(answer, "Customer") {
-		t.Errorf("an export of all: %d %.300s", status, answer)
+		t.Errorf("full export: %d %.300s", status, answer)
 	}
 }
 
-// BenchmarkInsider is a list of 50 records for a user, with a witness, with and without the watch.
+// BenchmarkAnomalyDetection lists 50 records with the audit log enabled, with and without anomaly
+// detection.
 func BenchmarkInsider(b *testing.B) {
 	for _, watched := range []bool{false, true, false, true} {
 		b.Run(fmt.Sprintf("watched=%v", watched), func(b *testing.B) {

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// The app knows of the labels of the stock by a list that is made by hand: web/scripts/stock.mjs says how.
+// The web app translates built-in labels from a list that must be regenerated manually. See
+// web/scripts/stock.mjs.
 func TestSchema_EveryLabelIsInTheApp(t *testing.T) {
 	list, err := os.ReadFile("../../web/src/ui/stock.ts")
 	must(t, err)
@@ -40,7 +41,7 @@ func TestSchema_EveryLabelIsInTheApp(t *testing.T) {
 	}
 	for id := range ids {
 		if !strings.Contains(string(list), strconv.Quote(id)) {
-			t.Errorf("%s is in no language but English", id)
+			t.Errorf("%s is missing from the web app's list of labels to translate", id)
 		}
 	}
 	if len(ids) < 400 {

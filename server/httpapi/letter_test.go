@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
-// posted lets the door's node send mail.
+// enableMail configures the node to send email, and returns the sink that receives it.
 func (d *door) posted(t *testing.T) *smtpsink.Sink {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
@@ -26,7 +26,7 @@ func (d *door) posted(t *testing.T) *smtpsink.Sink {
 
 var secretIn = regexp.MustCompile(`https://lisbon\.example\.com/\S+#\w+=(\w+)\n`)
 
-// A user who was invited by mail gets in by the link in his letter, which nobody else is shown.
+// A user invited by email signs in with the link in the message. The link is not returned to the inviter.
 func TestInvite_ByMail(t *testing.T) {
 	d := newDoor(t)
 	invite := func(want int) string {
@@ -41,7 +41,7 @@ func TestInvite_ByMail(t *testing.T) {
 	must(t, json.Unmarshal([]byte(invite(201)), &in))
 	l := sink.Next(t)
 	if in.Path != "" || in.SentTo != "ana@example.com" || l.To != "ana@example.com" || !strings.Contains(l.Subject, "Acme") || !strings.HasPrefix(l.Text, "Dobrý deň, ana") {
-		t.Errorf("answer %+v, letter %+v", in, l)
+		t.Errorf("response %+v, email %+v", in, l)
 	}
 	secret := secretIn.FindStringSubmatch(l.Text)
 	if secret == nil {
@@ -51,6 +51,6 @@ func TestInvite_ByMail(t *testing.T) {
 
 	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"email":"nobody@example.com"}`, 200)
 	if answer := invite(502); !strings.Contains(answer, "no such person") {
-		t.Errorf("the server knows nobody: %s", answer)
+		t.Errorf("unknown recipient: %s", answer)
 	}
 }

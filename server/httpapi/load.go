@@ -16,27 +16,29 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// Costs of requests, in records examined.
+// Request costs for rate limiting, in records scanned.
 const (
 	costRequest = 20
-	costEdit    = 200    // it is synced to disk, sent to the masters and decided there
-	costHash    = 20_000 // of a password
-	reported    = 20     // records that a report examines in the time of one
+	costEdit    = 200    // an edit is fsynced, sent to the masters and applied there
+	costHash    = 20_000 // hashing a password
+	reported    = 20     // a report scans this many records for the cost of one
 )
 
-// loadBurst is for how long somebody may have saved what he did not use.
+// burstWindow is how long a client can accumulate unused budget.
 const loadBurst = time.Minute
 
-// loads keep one user, connector or address from taking the whole node for himself. What a request
-// costs is known when it is answered, so who has used more than his share waits before the next one.
+// A rateLimiter keeps one user, service account or address from monopolizing the node. The cost of a
+// request is known only after it is served, so a client that exceeds its budget must wait before the next
+// request.
 type loads struct {
-	actors, strangers auth.Throttle // apart, so that no flood of addresses makes users share
+	actors, strangers auth.Throttle // separate, so that a flood of addresses cannot force users to share buckets
 	refused           *prometheus.CounterVec
 }
 
-// newLoads lets each have so many records a second; 0: as many as he likes.
+// newRateLimiter returns a limiter that allows each client perSecond scanned records per second. Zero
+// means no limit.
 func newLoads(perSecond int, reg prometheus.Registerer) (*loads, error) {
-	l := &loads{refused: meter.Known(meter.Counters("load_refused_total", "Requests refused because who asked had given the node too much to do.", "who"), "actor", "stranger")}
+	l := &loads{refused: meter.Known(meter.Counters("load_refused_total", "Requests rejected by the rate limiter.", "who"), "actor", "stranger")}
 	if perSecond > 0 {
 		l.actors.Burst, l.actors.Every = perSecond*int(loadBurst/time.Second), time.Second/time.Duration(perSecond)
 		l.strangers.Burst, l.strangers.Every = l.actors.Burst, l.actors.Every
@@ -44,8 +46,8 @@ func newLoads(perSecond int, reg prometheus.Registerer) (*loads, error) {
 	return l, reg.Register(l.refused)
 }
 
-// admit refuses a request whose sender has to wait, and otherwise charges the sender for it. The
-// sender is the actor, or else the address. The node's operator has no limit.
+// admit rejects the request if its client is over the limit, and otherwise charges the client for it. The
+// client is the actor, or the address of an anonymous request. The node's operator has no limit.
 func (l *loads) admit(x *exchange) error {
 	actor := x.call.Actor
 	if l.actors.Burst == 0 || actor != "" && !access.Asks(actor) {
@@ -60,14 +62,14 @@ func (l *loads) admit(x *exchange) error {
 		x.call.Unlogged() // a flood must not fill the audit log
 		seconds := int(wait/time.Second) + 1
 		x.Header().Set("Retry-After", strconv.Itoa(seconds))
-		return &crm.Error{Code: api.CodeLoad, Message: fmt.Sprintf("you have given this node so much to do that others would have to wait: go on in %d seconds", seconds)}
+		return &crm.Error{Code: api.CodeLoad, Message: fmt.Sprintf("rate limit exceeded; try again in %d seconds", seconds)}
 	}
 	x.call.Charge = func(records int) { bucket.Spend(name, records, x.server.now()) }
 	x.call.Cost(x.route.cost())
 	return nil
 }
 
-// cost returns what each request of a route costs.
+// cost returns the fixed cost of a request to the route.
 func (r *route) cost() int {
 	cost := costRequest
 	if r.method != http.MethodGet && r.allow != anyone {

@@ -14,9 +14,9 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 )
 
-// Who gives a node more to do than his share waits, and nobody else does.
+// A client that exceeds its rate limit must wait. Other clients are not affected.
 func TestLoad(t *testing.T) {
-	const share = 50 // records a second
+	const share = 50 // records per second
 	d := newDoor(t)
 	var err error
 	d.server.loads, err = newLoads(share, prometheus.NewRegistry())
@@ -52,11 +52,11 @@ func TestLoad(t *testing.T) {
 	tire("ana@example.com", office, "/api/v1/user")
 	tire("", office, "/signin")
 
-	// Who does not wait for the answer, or finds nothing for a file, has kept the node busy all the same.
+	// An export without results and a canceled read are still charged.
 	tired := func(actor, what string) {
 		t.Helper()
 		if wait := d.server.loads.actors.Wait(actor, d.clock()); wait == 0 {
-			t.Errorf("%s costs nothing", what)
+			t.Errorf("%s was not charged", what)
 		}
 	}
 	d.pass(time.Hour)
@@ -64,7 +64,7 @@ func TestLoad(t *testing.T) {
 	if w := ask("rui@example.com", office, "/api/v1/export?entity=user&filter=name.contains(%22nobody%22)"); w.Code != 200 {
 		t.Fatalf("%d %s", w.Code, w.Body)
 	}
-	tired("rui@example.com", "a file without records")
+	tired("rui@example.com", "an empty export")
 	x := &exchange{server: d.server.Server, route: &route{method: "GET"}, call: app.Call{App: d.server.cfg.App, Caller: app.Caller{Actor: "ana@example.com"}}}
 	must(t, d.server.loads.admit(x))
 	err = x.call.Read(t.Context(), func(*app.Reader) error {
@@ -74,7 +74,7 @@ func TestLoad(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	tired("ana@example.com", "a report that was given up")
+	tired("ana@example.com", "a canceled report")
 	d.pass(time.Hour)
 	d.server.loads.actors.Spend("ana@example.com", 1<<30, d.clock())
 	d.server.loads.strangers.Spend(office, 1<<30, d.clock())

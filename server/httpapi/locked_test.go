@@ -8,11 +8,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Where nobody may see records any more, what mends a node is still served, and nothing else.
+// A locked node serves only the routes needed to operate and repair it.
 func TestLocked(t *testing.T) {
 	m := newRightsSite(t)
 	m.do(t, "system", "POST", "/api/v1/account", `{"id":"`+acme+`","name":"Acme","territory":"lis"}`, 201)
-	m.server.cfg.Locked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "no news"} }
+	m.server.cfg.Locked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "lease expired"} }
 	mends := 0
 	for _, r := range m.server.routes() {
 		if r.allow == anyone {
@@ -29,6 +29,6 @@ func TestLocked(t *testing.T) {
 		}
 	}
 	if mends == 0 || mends > 13 {
-		t.Errorf("%d routes are served", mends)
+		t.Errorf("%d routes are served while locked, want 1 to 13", mends)
 	}
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// The closed sets of label values.
+// The fixed sets of label values.
 var (
 	queryKinds   = []string{"point", "list", "search", "attention", "report", "overview", "duplicates", "agenda", "bin", "history"}
-	querySources = []string{"base", "overlay"} // overlay: some edit of this node is pending
+	querySources = []string{"base", "overlay"} // overlay: this node has pending edits
 	consistency  = []crm.Level{crm.Local, crm.Session, crm.Bounded, crm.Leader}
 	codeClasses  = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 	refusals     = []string{string(access.Stopped), string(access.Ended), string(access.Idle), string(access.Elsewhere), string(access.Replaced)}
@@ -35,7 +35,7 @@ type metrics struct {
 	staleness map[crm.Level]prometheus.Observer
 	bounded   prometheus.Counter
 
-	connectors *prometheus.CounterVec // that were refused
+	connectors *prometheus.CounterVec // rejected requests of service accounts
 	answered   *prometheus.CounterVec // kind, code_class
 	denied     *prometheus.CounterVec
 }
@@ -46,18 +46,18 @@ type queryLabels struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
-	queries := meter.Histograms("query_duration_seconds", "Time to answer a query, by kind and by whether pending edits lay over the base.", "kind", "source")
-	scanned := meter.Histograms("query_rows_scanned", "Records and index rows a query looked at.", "kind")
-	staleness := meter.Histograms("read_staleness_seconds", "Age of the state a read was answered from.", "consistency")
-	reports := meter.Histogram("report_duration_seconds", "Time to answer a report.")
+	queries := meter.Histograms("query_duration_seconds", "Query latency, by kind and by whether the node had pending edits.", "kind", "source")
+	scanned := meter.Histograms("query_rows_scanned", "Records and index rows scanned per query.", "kind")
+	staleness := meter.Histograms("read_staleness_seconds", "Age of the data that a read returned.", "consistency")
+	reports := meter.Histogram("report_duration_seconds", "Report latency.")
 	m := &metrics{
-		requests:   meter.Histograms("http_request_duration_seconds", "Time to answer a request; a route is there once it was asked for.", "route", "method", "code_class", "role"),
-		answered:   meter.Counters("http_requests_total", "Requests answered, by kind: a read or a write of people and programs, or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
-		inFlight:   meter.Gauge("http_requests_in_flight", "Requests being answered now, streams included."),
+		requests:   meter.Histograms("http_request_duration_seconds", "Request latency. A route appears after its first request.", "route", "method", "code_class", "role"),
+		answered:   meter.Counters("http_requests_total", "Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
+		inFlight:   meter.Gauge("http_requests_in_flight", "Requests in progress, including streams."),
 		size:       meter.Histogram("http_request_size_bytes", "Size of request bodies."),
-		bounded:    meter.Counter("read_bounded_rejected_total", "Bounded reads refused because this node was too far behind."),
-		connectors: meter.Known(meter.Counters("connectors_refused_total", "Requests with the token of a connector that was not served, by why.", "reason"), refusals...),
-		denied:     meter.Known(meter.Counters("authz_denied_total", "Requests answered with 401 or 403, by the code of the error.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
+		bounded:    meter.Counter("read_bounded_rejected_total", "Bounded reads rejected because this node was too far behind."),
+		connectors: meter.Known(meter.Counters("connectors_refused_total", "Rejected requests of service accounts, by reason.", "reason"), refusals...),
+		denied:     meter.Known(meter.Counters("authz_denied_total", "Requests denied with 401 or 403, by error code.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
 
 		reports: reports, queries: map[queryLabels]prometheus.Observer{}, scanned: map[string]prometheus.Observer{}, staleness: map[crm.Level]prometheus.Observer{},
 	}
@@ -73,17 +73,18 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, reg.Register(meter.NewScrape(m.requests, m.answered, m.inFlight, m.size, queries, reports, scanned, staleness, m.bounded, m.connectors, m.denied))
 }
 
-// scrapes answers /metrics. The standard library's gzip would take a third of a master's scrape.
+// metricsHandler serves /metrics. It uses gzhttp because the standard library's gzip would take a third of
+// the time of a scrape at a master.
 func scrapes(reg prometheus.Gatherer) http.Handler {
 	compressed, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(1)) // the fastest
 	if err != nil {
-		panic("httpapi: " + err.Error()) // the level is one that there is
+		panic("httpapi: " + err.Error()) // the compression level is valid
 	}
 	return compressed(promhttp.HandlerFor(reg, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true}))
 }
 
-// routeMetrics are those of one route, by the first digit of the status less one. A histogram is
-// made when it is needed: all that there could be would take half the series that a node may have.
+// routeMetrics holds the metrics of one route, indexed by status class (0 is 1xx). Histograms are created
+// on first use, because creating all of them would use half of a node's budget of time series.
 type routeMetrics [5]struct {
 	took            func() prometheus.Observer
 	answered, other prometheus.Counter
@@ -108,7 +109,8 @@ func (m *routeMetrics) observe(x *exchange, took time.Duration, traceID string) 
 	meter.Observe(class.took(), took, traceID)
 }
 
-// kind tells the routes that objectives are about from the others.
+// kind returns "read" or "write" for routes that count toward the service level objectives, and "other"
+// for the rest.
 func (r *route) kind() string {
 	switch {
 	case r.allow == admins || r.has(whileLocked) || !strings.HasPrefix(r.path, "/api/"):

@@ -16,24 +16,24 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The OpenAPI document (version 3.1) follows from the routes: huma derives the schemas from their Go
-// types. A route with {entity} in its path appears once for each entity of the live schema.
+// The OpenAPI 3.1 document is generated from the routes: huma derives the schemas from their Go types. A
+// route with {entity} in its path appears once for each entity of the live schema.
 
 var sections = []*huma.Tag{
 	{Name: "records", Description: "Operations across entities"},
 	{Name: "sales", Description: "Customers, leads and sales documents"},
 	{Name: "reports", Description: "Reports and dashboards"},
-	{Name: "jobs", Description: "Imports and other long work"},
+	{Name: "jobs", Description: "Imports and other long-running jobs"},
 	{Name: "access", Description: "Sessions, credentials and tokens"},
 	{Name: "portal", Description: "Signing in to the customer portal"},
 	{Name: "privacy", Description: "Data protection and the audit log"},
 	{Name: "nodes", Description: "This node and the others"},
 	{Name: "masters", Description: "Raft, upgrades and backups"},
 	{Name: "placement", Description: "Plans and rollouts"},
-	{Name: "wan", Description: "Round trips between locations"},
+	{Name: "wan", Description: "Round-trip times between locations"},
 }
 
-// openAPI describes the API under a schema.
+// openAPI returns the OpenAPI document for a schema.
 func (s *Server) openAPI(schema *crm.Schema) any {
 	d := document{newRegistry(), map[string]*huma.PathItem{}}
 	var perEntity []route
@@ -57,7 +57,7 @@ func (s *Server) openAPI(schema *crm.Schema) any {
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "Tradepost", Version: "1." + strconv.FormatUint(uint64(schema.Version), 10),
-			Description: "The API of one node. Records replicate between nodes by themselves, and every response says how fresh it is."},
+			Description: "The API of one node. Records replicate between nodes automatically, and every response reports how fresh its data is."},
 		Servers:  []*huma.Server{{URL: "/"}},
 		Security: []map[string][]string{{"bearer": {}}},
 		Tags:     tags,
@@ -73,7 +73,8 @@ type document struct {
 	paths map[string]*huma.PathItem
 }
 
-// add adds an operation unless its method and path are taken: a fixed path wins over an entity's.
+// add adds an operation unless its method and path are already in use. A fixed path therefore takes
+// precedence over an entity's path.
 func (d document) add(method, path string, op *huma.Operation) {
 	if d.paths[path] == nil {
 		d.paths[path] = new(huma.PathItem)
@@ -129,7 +130,7 @@ func (d document) operation(r *route) *huma.Operation {
 	return op
 }
 
-// statuses returns the statuses of success.
+// statuses returns the route's success statuses.
 func (r *route) statuses() []int {
 	switch r.out {
 	case reflect.TypeFor[app.Written]():
@@ -153,7 +154,7 @@ func (d document) response(r *route, status int) *huma.Response {
 	out := &huma.Response{Description: http.StatusText(status)}
 	written := r.out == reflect.TypeFor[app.Written]()
 	if written && status == http.StatusAccepted {
-		out.Description = "Saved at this node; the masters did not decide within the timeout"
+		out.Description = "Saved at this node; the masters did not commit the edit within the timeout"
 	}
 	if written || r.query != "" {
 		out.Headers = map[string]*huma.Param{}
@@ -173,7 +174,7 @@ func (d document) response(r *route, status int) *huma.Response {
 	return out
 }
 
-// result returns the type that a route's JSON response has.
+// result returns the type of the route's JSON response.
 func (r *route) result() reflect.Type {
 	if encoded, ok := reflect.Zero(r.out).Interface().(interface{ Type() reflect.Type }); ok {
 		return encoded.Type()
@@ -188,17 +189,17 @@ func content(media string, schema *huma.Schema) map[string]*huma.MediaType {
 }
 
 var sharedParams = map[string]*huma.Param{
-	"Wait":           {In: "query", Name: "wait", Description: "decided: respond when the masters have decided", Schema: &huma.Schema{Type: "string", Enum: []any{"decided"}}},
+	"Wait":           {In: "query", Name: "wait", Description: "decided: respond when the masters have committed or rejected the edit", Schema: &huma.Schema{Type: "string", Enum: []any{"decided"}}},
 	"Timeout":        {In: "query", Name: "timeout", Description: "How long to wait; 5s by default, at most 30s", Schema: text},
 	"Consistency":    {In: "header", Name: api.HeaderConsistency, Description: "local, session, bounded;max=5s or leader", Schema: text},
 	"IdempotencyKey": {In: "header", Name: api.HeaderIdempotencyKey, Description: "A random string of up to 255 characters. For 24 hours, a retry with the same key returns the first outcome and changes nothing", Schema: text},
-	"Session":        {In: "header", Name: api.HeaderSession, Description: "A mark that the state must include", Schema: text},
+	"Session":        {In: "header", Name: api.HeaderSession, Description: "A session token; the data read is at least as recent as the token", Schema: text},
 }
 
 var freshnessHeaders = map[string]*huma.Header{
-	api.HeaderMark:      {Description: "timeline.rev.node.seq: the position of the state that was read", Schema: text},
+	api.HeaderMark:      {Description: "Session token (timeline.rev.node.seq): the position of the state that was read", Schema: text},
 	api.HeaderAsOf:      {Description: "When the masters were at that position", Schema: formatted("date-time")},
 	api.HeaderStaleness: {Description: "Seconds since then", Schema: &huma.Schema{Type: "number"}},
-	api.HeaderPending:   {Description: "Edits of this node that await the masters", Schema: &huma.Schema{Type: "integer"}},
-	api.HeaderConnected: {Description: "Whether this node hears from a master", Schema: &huma.Schema{Type: "boolean"}},
+	api.HeaderPending:   {Description: "Number of this node's edits that the masters have not committed yet", Schema: &huma.Schema{Type: "integer"}},
+	api.HeaderConnected: {Description: "Whether this node is connected to a master", Schema: &huma.Schema{Type: "boolean"}},
 }

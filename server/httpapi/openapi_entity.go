@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// entityTag is the section of an entity. The prefix keeps it apart from the fixed sections.
+// entityTag returns the OpenAPI tag of an entity. The prefix prevents collisions with the fixed tags.
 func entityTag(e *crm.Entity) string { return "entity " + e.Name }
 
 // addEntity adds the routes of one entity, with its own types in place of the generic ones:
@@ -60,13 +60,13 @@ func (d document) addEntity(e *crm.Entity, routes []route) {
 	}
 }
 
-// recordSchema describes the records of e as they are read. A field without a value is absent, or
-// null if the request names it.
+// recordSchema describes the records of e in responses. An empty field is omitted, or null if the request
+// selects it by name.
 func recordSchema(e *crm.Entity) *huma.Schema {
 	s := object(map[string]*huma.Schema{
 		"id":             formatted("uuid"),
 		app.EntityKey(e): {Type: "string", Enum: []any{e.Name}},
-		app.TokenKey(e):  {Type: "string", Pattern: `^[0-9a-z]+-\d+(-\d+\.(\d+\.)?\d+(-\d+\.\d+)*)?$`, Description: "The state of the record, for If-Match"},
+		app.TokenKey(e):  {Type: "string", Pattern: `^[0-9a-z]+-\d+(-\d+\.(\d+\.)?\d+(-\d+\.\d+)*)?$`, Description: "The record version, for If-Match"},
 		"created_at":     formatted("date-time"),
 		"created_by":     text,
 		"updated_at":     formatted("date-time"),
@@ -87,7 +87,7 @@ func recordSchema(e *crm.Entity) *huma.Schema {
 }
 
 func createSchema(e *crm.Entity) *huma.Schema {
-	s := object(map[string]*huma.Schema{"id": {Type: "string", Format: "uuid", Description: "A new one by default"}})
+	s := object(map[string]*huma.Schema{"id": {Type: "string", Format: "uuid", Description: "Generated if omitted"}})
 	for _, f := range e.Shown() {
 		if f.ReadOnly {
 			continue
@@ -116,7 +116,7 @@ func updateSchema(e *crm.Entity) *huma.Schema {
 	return s
 }
 
-// field describes a field that has one of the forms.
+// field describes a field whose value matches any of the given schemas.
 func field(f *crm.Field, forms ...*huma.Schema) *huma.Schema {
 	s := anyOf(forms...)
 	s.Title, s.Extensions = f.Label, map[string]any{"x-kind": f.Kind.String()}
@@ -140,7 +140,7 @@ func field(f *crm.Field, forms ...*huma.Schema) *huma.Schema {
 	return s
 }
 
-// valueOf describes a value of f as it is written.
+// valueOf describes a value of f in a request.
 func valueOf(f *crm.Field) *huma.Schema {
 	switch f.Kind {
 	case crm.Integer:

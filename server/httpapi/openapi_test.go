@@ -13,9 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// The document is whole: every reference leads somewhere, every operation has an
-// id of its own and an answer, every parameter of a path is described, every
-// route is in it and every live entity has its paths, one made a moment ago too.
+// The document is complete: every reference resolves, every operation has a unique ID and a response,
+// every path parameter is described, every route is included, and every live entity has its paths, even
+// one that was just created.
 func TestOpenAPI(t *testing.T) {
 	s := newSite(t, nil)
 	before := s.document(t)
@@ -53,14 +53,14 @@ func TestOpenAPI(t *testing.T) {
 	if len(paths) < 60 {
 		t.Errorf("%d paths", len(paths))
 	}
-	// What is described works.
+	// The new entity works as described.
 	made := s.mustCreate(t, "boat", api.Fields{"name": "Nau", "trips": 2})
 	out, err := s.client.Patch(t.Context(), "boat", made.Item.ID, "", api.Fields{"trips": map[string]int{"add": 5}}, 0)
 	must(t, err)
 	if out.Item.Text("trips") != "7" {
 		t.Errorf("a counter: %s", out.Record)
 	}
-	s.run(t, scenario{name: "counter to remove from", method: "PATCH", path: "/api/v1/boat/" + made.Item.ID, body: `{"trips":{"remove":1}}`, status: 400, code: "unknown_field"})
+	s.run(t, scenario{name: "remove from a counter", method: "PATCH", path: "/api/v1/boat/" + made.Item.ID, body: `{"trips":{"remove":1}}`, status: 400, code: "unknown_field"})
 }
 
 func schemaOf(t *testing.T, s *site) *crm.Schema {
@@ -76,7 +76,7 @@ func (s *site) document(t *testing.T) map[string]any {
 	var doc map[string]any
 	must(t, json.Unmarshal([]byte(body), &doc))
 	if doc["openapi"] != "3.1.0" || dig(doc, "info", "title") == nil || dig(doc, "info", "version") == nil {
-		t.Errorf("head of the document: %.200s", body)
+		t.Errorf("invalid document header: %.200s", body)
 	}
 	return doc
 }
@@ -106,7 +106,7 @@ func checkReferences(t *testing.T, doc map[string]any, v any) {
 	switch v := v.(type) {
 	case map[string]any:
 		if to, ok := v["$ref"].(string); ok && !has(doc, strings.Split(strings.TrimPrefix(to, "#/"), "/")...) {
-			t.Errorf("%s leads nowhere", to)
+			t.Errorf("unresolved reference %s", to)
 		}
 		for _, x := range v {
 			checkReferences(t, doc, x)
@@ -145,7 +145,7 @@ func checkOperations(t *testing.T, doc map[string]any) {
 			}
 			answers, _ := dig(op, "responses").(map[string]any)
 			if answers["default"] == nil || len(answers) < 2 {
-				t.Errorf("%s: answers %v", id, answers)
+				t.Errorf("%s: responses %v", id, answers)
 			}
 		}
 	}
@@ -173,6 +173,6 @@ func TestSchema(t *testing.T) {
 	s.run(t, scenario{name: "unchanged", method: "GET", path: "/api/v1/schema", header: map[string]string{"If-None-Match": resp.Header.Get("ETag")}, status: 304})
 	odd := api.SchemaText{Entities: []api.EntityText{{ID: 300, Name: "x", Fields: []api.FieldText{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}}}}
 	if _, err := odd.Schema(); crm.CodeOf(err) != crm.CodeFormat {
-		t.Errorf("a kind of the future: %v", err)
+		t.Errorf("unknown field kind: %v", err)
 	}
 }

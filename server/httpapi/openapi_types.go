@@ -35,7 +35,7 @@ func object(properties map[string]*huma.Schema, required ...string) *huma.Schema
 	return &huma.Schema{Type: "object", Properties: properties, Required: required, AdditionalProperties: false}
 }
 
-// These types stand in for those whose JSON does not follow from their Go type.
+// These types provide schemas for Go types that have a custom JSON encoding.
 type (
 	valueSchema  struct{}
 	fieldsSchema struct{}
@@ -55,7 +55,8 @@ func (opaqueSchema) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: "object", AdditionalProperties: true}
 }
 
-// Schema describes a design: the members of the live schema, of which only the names are required.
+// Schema describes an entity in a schema spec. It has the properties of the live schema, but only the
+// names are required.
 func (designSchema) Schema(r huma.Registry) *huma.Schema {
 	part := func(t reflect.Type, members []string) *huma.Schema {
 		all := r.Schema(t, false, "").Properties
@@ -91,8 +92,9 @@ func newRegistry() huma.Registry {
 
 var qualifier = regexp.MustCompile(`[\w./-]*/`)
 
-// typeName names the schema of a Go type. A type outside the API's own packages gets its package as
-// a prefix, and Items[T] becomes TItems. Every name starts with a capital, so no entity has it.
+// typeName returns the schema name of a Go type. A type outside the API's own packages is prefixed with
+// its package name, and Items[T] becomes TItems. Every name is capitalized, so it cannot collide with an
+// entity name.
 func typeName(t reflect.Type, hint string) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -113,8 +115,8 @@ func typeName(t reflect.Type, hint string) string {
 
 func capitalized(s string) string { return strings.ToUpper(s[:min(1, len(s))]) + s[min(1, len(s)):] }
 
-// finishTypes adds the schemas that no operation refers to by type, and corrects what huma cannot
-// know.
+// finishTypes adds the schemas that no operation refers to by type, and corrects details that huma cannot
+// infer.
 func (d document) finishTypes() {
 	of := func(v any) *huma.Schema { return d.types.Schema(reflect.TypeOf(v), true, "") }
 	of(api.Problem{})
@@ -148,7 +150,8 @@ func (d document) finishTypes() {
 	}
 }
 
-// listValues gives the values of enumerations that package crm defines. Package api uses enum tags.
+// addEnums adds the values of the enumerations that package crm defines. Package api uses enum tags
+// instead.
 func (d document) listValues() {
 	var kinds []string
 	for k := crm.Text; k <= crm.File; k++ {
@@ -174,8 +177,8 @@ func (d document) listValues() {
 	}
 }
 
-// matchEncoding makes the schema of a struct say what encoding/json writes for nil. Package api
-// promises that its lists are never null.
+// matchEncoding adjusts a struct's schema to match how encoding/json encodes nil. Package api guarantees
+// that its lists are never null.
 func matchEncoding(t reflect.Type, s *huma.Schema) {
 	for name, f := range jsonFields(t) {
 		p, tag := s.Properties[name], f.Tag.Get("json")

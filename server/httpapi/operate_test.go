@@ -15,7 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A replica says of a master's powers where they are.
+// If a node does not offer an operation, the error says which node does.
 func TestOperate_Elsewhere(t *testing.T) {
 	s := newSite(t, nil)
 	for _, line := range []string{"GET outbox", "GET check", "GET raft/peers", "DELETE raft/peers/x", "POST raft/peers/transfer", "POST nodes/1/thaw", "POST tokens", "GET wan", "POST wan"} {
@@ -29,7 +29,7 @@ func TestOperate_Elsewhere(t *testing.T) {
 	}
 }
 
-// powers are what a node can do, written down as it is done.
+// operations implements the node operations of Config and records the calls.
 type powers struct{ done []string }
 
 func (p *powers) note(words ...string) error {
@@ -46,7 +46,7 @@ func (p *powers) config(c *setup) {
 	}
 	c.Check = func(context.Context) ([]api.Finding, error) { return nil, nil }
 	c.CreateToken = func(_ context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
-		return api.JoinToken{Token: "tpj1.x", Site: site, Role: role, Expires: noon.Add(ttl)}, nil
+		return api.JoinToken{ID: "t1", Token: "tpj1.x", Site: site, Role: role, Expires: noon.Add(ttl)}, nil
 	}
 	c.Thaw = func(_ context.Context, actor string, n crm.NodeID) error {
 		return p.note(actor, "thaws", fmt.Sprint(n))
@@ -93,21 +93,21 @@ func TestOperate(t *testing.T) {
 	want := `[{"Site":"Lisbon"},"alive",1.5,true,"two disks","2026-11-21T12:00:00Z",` +
 		`[{"seq":7,"at":"2026-11-21T12:00:00Z","actor":"ana","intent":"account.create","bytes":90,"ops":[{"op":"create","entity":"account","record":"` + acme + `"}]}],[],` +
 		`[{"id":"node-1","address":"a:1","suffrage":"voter","leader":true}],` +
-		`{"token":"tpj1.x","site":"Porto","role":"replica","expires":"2026-11-21T14:00:00Z"},` +
+		`{"id":"t1","token":"tpj1.x","site":"Porto","role":"replica","expires":"2026-11-21T14:00:00Z"},` +
 		`[{"a":"a","b":"b","rtt_ms":80,"cut":true,"bytes":5}],` +
 		`["remove node/2","transfer node-3","ana thaws 7","cut Porto","heal "]]`
 	if string(got) != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	for _, sc := range []scenario{
-		{name: "token for no site", method: "POST", path: "/api/v1/tokens", body: `{"role":"replica"}`, status: 422, code: "required"},
-		{name: "token for no role", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"boss"}`, status: 400, code: "invalid"},
-		{name: "token for ever", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica","ttl":"9999h"}`, status: 400, code: "invalid"},
+		{name: "token without site", method: "POST", path: "/api/v1/tokens", body: `{"role":"replica"}`, status: 422, code: "required"},
+		{name: "token with unknown role", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"boss"}`, status: 400, code: "invalid"},
+		{name: "token TTL too long", method: "POST", path: "/api/v1/tokens", body: `{"site":"Porto","role":"replica","ttl":"9999h"}`, status: 400, code: "invalid"},
 		{name: "token unknown member", method: "POST", path: "/api/v1/tokens", body: `{"sites":"Porto"}`, status: 400, code: "unknown_field"},
 		{name: "transfer of wrong type", method: "POST", path: "/api/v1/raft/peers/transfer", body: `{"to":7}`, status: 400, code: "invalid"},
-		{name: "thaw of no number", method: "POST", path: "/api/v1/nodes/lisbon/thaw", status: 400, code: "invalid"},
-		{name: "wan does what", method: "POST", path: "/api/v1/wan", body: `{"action":"burn"}`, status: 400, code: "invalid"},
-		{name: "wan cut of nothing", method: "POST", path: "/api/v1/wan", body: `{"action":"cut"}`, status: 400, code: "invalid"},
+		{name: "thaw with invalid node", method: "POST", path: "/api/v1/nodes/lisbon/thaw", status: 400, code: "invalid"},
+		{name: "wan unknown action", method: "POST", path: "/api/v1/wan", body: `{"action":"burn"}`, status: 400, code: "invalid"},
+		{name: "wan cut without site", method: "POST", path: "/api/v1/wan", body: `{"action":"cut"}`, status: 400, code: "invalid"},
 		{name: "unknown parameter", method: "GET", path: "/api/v1/check?fast=true", status: 400, code: "invalid"},
 	} {
 		s.run(t, sc)
@@ -117,7 +117,7 @@ func TestOperate(t *testing.T) {
 func TestOperate_ErrorsOfPowers(t *testing.T) {
 	s := newSite(t, func(c *setup) {
 		c.CreateToken = func(context.Context, string, string, time.Duration) (api.JoinToken, error) {
-			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no master leads now"}
+			return api.JoinToken{}, &crm.Error{Code: crm.CodeNoLeader, Message: "no cluster leader"}
 		}
 		c.Check = func(context.Context) ([]api.Finding, error) { return nil, errPlain }
 		c.Status = func(context.Context) (api.Status, error) { return api.Status{}, context.DeadlineExceeded }
@@ -138,20 +138,20 @@ func TestClient_Errors(t *testing.T) {
 	s := newSite(t, nil)
 	lost := &client.Client{BaseURL: "http://127.0.0.1:1", Token: s.token}
 	if err := lost.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("no node: %v", err)
+		t.Errorf("unreachable node: %v", err)
 	}
 	odd := &client.Client{BaseURL: "::"}
 	if err := odd.Ready(t.Context()); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("no address: %v", err)
+		t.Errorf("invalid address: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := s.client.Ready(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled: %v", err)
+		t.Errorf("canceled: %v", err)
 	}
 	_, _, err := s.client.Get(t.Context(), "account", "../../status", client.Asked{})
 	if crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("a path for an id: %v", err)
+		t.Errorf("path as an ID: %v", err)
 	}
 	_, err = s.client.Create(t.Context(), "account", api.Fields{"naem": "x"}, 0)
 	e, ok := errors.AsType[*crm.Error](err)

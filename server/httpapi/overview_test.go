@@ -16,7 +16,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A clerk on the phone sees what the customer may ask about. It is noon of 2026-11-21.
+// An account overview has everything that a customer may ask about on a call. The test clock is at noon on
+// 2026-11-21.
 func TestOverview(t *testing.T) {
 	s := newSite(t, nil)
 	s.mustCommit(catalog.Records("system"))
@@ -56,7 +57,7 @@ func TestOverview(t *testing.T) {
 		t.Errorf("the account is %+v", o.Record)
 	}
 	if len(o.People.Items) != 2 || o.People.More != 0 || o.People.Items[0].Text("last_name") != "Costa" {
-		t.Errorf("people: %+v", o.People)
+		t.Errorf("contacts: %+v", o.People)
 	}
 	if len(o.Opportunities.Items) != 1 || o.Opportunities.Items[0].Text("name") != "Nets" || o.Opportunities.Items[0].Text("contact") != "Costa" {
 		t.Errorf("open opportunities: %+v", o.Opportunities)
@@ -67,13 +68,13 @@ func TestOverview(t *testing.T) {
 	late := o.Orders.Items[1]
 	if late.Record.Text("number") != "O-2" || late.DaysLate != 2 || late.Record.Text("total") != "20.00 EUR" || len(late.Lines) != 1 || late.Lines[0].Text("amount") != "20.00 EUR" ||
 		len(late.Shipments) != 1 || late.Shipments[0].Text("tracking_number") != "RR1" || o.Orders.Items[0].DaysLate != 0 {
-		t.Errorf("an order that left late: %+v", late)
+		t.Errorf("an order that shipped late: %+v", late)
 	}
 	if fmt.Sprint(o.Balance) != "[{{42.50 EUR} {30.00 EUR}} {{7.00 USD} {0.00 USD}}]" || len(o.Invoices.Items) != 2 || o.Invoices.More != 2 {
 		t.Errorf("balance %v, invoices %+v", o.Balance, o.Invoices)
 	}
 	if o.InAll != nil || o.Unrated != nil {
-		t.Errorf("no currency is known to pay in: %v without %q", o.InAll, o.Unrated)
+		t.Errorf("account without a currency: got total %v and missing rates %q, want neither", o.InAll, o.Unrated)
 	}
 	if len(o.Cases.Items) != 1 || len(o.Feedback.Items) != 1 || o.Feedback.Items[0].Text("standing") != "promoter" || o.Feedback.Items[0].Text("order") != "O-1" {
 		t.Errorf("cases %+v, feedback %+v", o.Cases, o.Feedback)
@@ -90,12 +91,12 @@ func TestOverview(t *testing.T) {
 	all, _, err := s.client.Overview(t.Context(), "account", account, 0)
 	must(t, err)
 	if len(all.Orders.Items) != 3 || all.Orders.Items[2].DaysLate != 11 {
-		t.Errorf("an order that has not left: %+v", all.Orders.Items)
+		t.Errorf("an overdue order that has not shipped: %+v", all.Orders.Items)
 	}
 	person, _, err := s.client.Overview(t.Context(), "contact", ana, 0)
 	must(t, err)
 	if person.Account == nil || person.Account.ID != account || len(person.Activities.Items) != 1 || person.People.Items != nil {
-		t.Errorf("a person: %+v", person)
+		t.Errorf("contact overview: %+v", person)
 	}
 }
 
@@ -124,17 +125,17 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 	if got := look("contact", ana); got != want {
-		t.Errorf("the person: %s, want %s", got, want)
+		t.Errorf("contact overview: %s, want %s", got, want)
 	}
 }
 
 func TestOverview_Refuses(t *testing.T) {
 	s := newSite(t, nil)
-	s.run(t, scenario{name: "nobody", method: "GET", path: "/api/v1/account/" + none + "/overview", status: 404, code: "not_found"})
-	s.run(t, scenario{name: "too much", method: "GET", path: "/api/v1/account/" + none + "/overview?limit=101", status: 400, code: "invalid"})
+	s.run(t, scenario{name: "unknown account", method: "GET", path: "/api/v1/account/" + none + "/overview", status: 404, code: "not_found"})
+	s.run(t, scenario{name: "limit too high", method: "GET", path: "/api/v1/account/" + none + "/overview?limit=101", status: 400, code: "invalid"})
 }
 
-// fillWith decides requests, many in a transaction, until the base has so many records.
+// fillWith applies sample requests in batches until the store has the given number of records.
 func (d *desk) fillWith(data *sample.Data, records int) {
 	next, stop := iter.Pull(data.All())
 	defer stop()
@@ -170,8 +171,8 @@ func (d *desk) fillWith(data *sample.Data, records int) {
 	}
 }
 
-// BenchmarkOverview is the whole request for a customer with 50 orders of 3 lines, 200
-// activities, 20 people and 20 invoices, on a node with 500,000 records. The budget is 2 ms.
+// BenchmarkOverview measures a full request for an account with 50 orders of 3 lines, 200 activities, 20
+// contacts and 20 invoices, on a node with 500,000 records. The budget is 2 ms.
 func BenchmarkOverview(b *testing.B) {
 	s := newSite(b, nil)
 	s.mustCommit(catalog.Records("system"))

@@ -21,15 +21,15 @@ import (
 	"github.com/tradepost-crm/tradepost/web"
 )
 
-// The pages are plain, for a node must let people in before any program of theirs is there.
-// All that they do goes through the API.
+// The sign-in pages are plain HTML, because users must be able to sign in before the web app is loaded.
+// They do everything through the API.
 
 //go:embed page
 var pageFiles embed.FS
 
 var pageTemplates = template.Must(template.ParseFS(pageFiles, "page/*.html"))
 
-// A pageFunc answers what a browser opens by itself.
+// A pageFunc handles a request that a browser sends directly, outside the API.
 type pageFunc func(*exchange, *http.Request) error
 
 // webPage declares a route that is open to anyone and not part of the API.
@@ -37,7 +37,7 @@ func webPage(pattern string, audit app.AuditPolicy, serve pageFunc) route {
 	return op(pattern, "", anyone, audit, handler{serve: func(x *exchange) error { return serve(x, x.r) }}, "")
 }
 
-// pages are what a browser opens by itself.
+// pages returns the routes of the web app, the portal and the sign-in pages.
 func (s *Server) pages() (out []route) {
 	if s.cfg.Web != nil {
 		out = append(out,
@@ -59,7 +59,7 @@ func (s *Server) pages() (out []route) {
 
 func (s *Server) page(name string) pageFunc {
 	return func(w *exchange, r *http.Request) error {
-		chosen := "" // in the app
+		chosen := "" // the language selected in the web app
 		if c, err := r.Cookie("language"); err == nil {
 			chosen = c.Value
 		}
@@ -79,7 +79,8 @@ func (s *Server) page(name string) pageFunc {
 	}
 }
 
-// next returns the path where somebody wants to go when he is signed in. It leads to no other site.
+// safeRedirectPath returns where to go after sign-in: path if it is local to this site, otherwise the
+// account page.
 func next(path string) string {
 	u, err := url.Parse(path)
 	if err != nil || u.Host != "" || u.Scheme != "" || !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") || strings.ContainsAny(path, "\\\t\r\n") {
@@ -109,30 +110,29 @@ func pictured(t auth.TOTP, email string) (api.PicturedTOTP, error) {
 	return api.PicturedTOTP{Secret: string(t), Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(code.PNG())}, nil
 }
 
-// beginOpenID answers GET /signin/openid/{provider}?again= by sending the browser to the provider.
+// beginOpenID handles GET /signin/openid/{provider}?again= by redirecting the browser to the provider.
 func (s *Server) beginOpenID(w *exchange, r *http.Request) error {
 	to, secret, err := s.cfg.Accounts.Gate.BeginOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), r.URL.Query().Get("again") != "")
 	if code := crm.CodeOf(err); code == crm.CodeUnavailable || code == egress.CodeRefused {
-		s.log.Warn("nobody can sign in by an OpenID provider", "provider", r.PathValue("provider"), "error", cmp.Or(errors.Unwrap(err), err))
+		s.log.Warn("OpenID provider is unavailable for sign-in", "provider", r.PathValue("provider"), "error", cmp.Or(errors.Unwrap(err), err))
 	}
 	if err != nil {
 		return err
 	}
-	setCookie(w, r, cookieBegun, secret)
+	s.setCookie(w, r, cookieBegun, secret)
 	http.Redirect(w, r, to, http.StatusSeeOther)
 	return nil
 }
 
-// finishOpenID answers GET /signin/openid/{provider}/callback, to which the provider has sent the
-// browser back.
+// finishOpenID handles GET /signin/openid/{provider}/callback, where the provider sends the browser back.
 func (s *Server) finishOpenID(w *exchange, r *http.Request) error {
 	q := r.URL.Query()
-	in, err := s.cfg.Accounts.Gate.FinishOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), cookie(r, cookieBegun), q.Get("state"), q.Get("code"))
+	in, err := s.cfg.Accounts.Gate.FinishOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), s.cookie(r, cookieBegun), q.Get("state"), q.Get("code"))
 	if err = s.entered(w, in, err); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeUnauthorized {
 			return err
 		}
-		w.outcome = crm.CodeUnauthorized // the page says it to people
+		w.outcome = crm.CodeUnauthorized // for the audit log; the sign-in page shows the error to the user
 		http.Redirect(w, r, "/signin?failed=openid", http.StatusSeeOther)
 		return nil
 	}

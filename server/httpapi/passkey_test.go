@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// at serves the door's node under a name of its own, as another node with the same records.
+// serveAs starts a server under the given host name, to simulate another node with the same records.
 func (d *door) at(t *testing.T, name string) string {
 	t.Helper()
 	d.dir = t.TempDir()
@@ -19,8 +19,8 @@ func (d *door) at(t *testing.T, name string) string {
 	return strings.Replace(server.URL, "127.0.0.1", name+".tradepost.example", 1)
 }
 
-// A passkey that was made at one node opens another: in a real browser, whose authenticator
-// alone is a simulated one.
+// A passkey registered at one node signs in at another. The browser is real; only its authenticator is
+// simulated.
 func TestPasskey_OpensEveryNode(t *testing.T) {
 	b := newBrowser(t)
 	d := newDoor(t)
@@ -38,12 +38,12 @@ func TestPasskey_OpensEveryNode(t *testing.T) {
 	b.until(`document.getElementById("credentials").innerText.includes("Passkey")`)
 
 	b.open(lisbon + "/signin/account")
-	b.until(`location.pathname === "/signin" && document.readyState === "complete"`) // nobody is signed in here
+	b.until(`location.pathname === "/signin" && document.readyState === "complete"`) // no session exists at this node
 	b.do(`document.getElementById("passkey").click()`)
 	b.until(`location.pathname === "/signin/account" && document.getElementById("who").textContent === "ana@example.com"`)
 	b.until(`document.getElementById("sessions").innerText.includes("This browser")`)
 
-	// When her role demands two proofs, her password alone does nothing, and does not add a second one.
+	// If the role requires MFA, a password alone gives no access and cannot add another factor.
 	d.pass(time.Second)
 	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("sales", "*").String(), `{"two_proofs":true}`, 200)
 	d.pass(time.Second)

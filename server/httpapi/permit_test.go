@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// How an edit fails tells nothing of a record that its author does not see: whatever he guesses,
-// it is not there.
+// A failed edit reveals nothing about a record that its author cannot see. Every guess gets not_found.
 func TestMutations_GuessNothing(t *testing.T) {
 	m := newRightsSite(t)
 	made := func(entity, fields string) string {

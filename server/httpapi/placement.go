@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
-// maxHold bounds how long each step of a traffic shift is watched.
+// maxHold is the longest time that each step of a traffic shift can be monitored.
 const maxHold = 24 * time.Hour
 
 func (s *Server) placementRoutes() []route {
@@ -22,10 +22,10 @@ func (s *Server) placementRoutes() []route {
 	return tagged("placement",
 		op("GET /api/v1/placement", "get_placement", admins, app.AuditDenials, read("list", s.placement), "Get the last plan, its progress, and earlier rollouts"),
 		op("POST /api/v1/placement", "apply_plan", admins, app.AuditAction, master(call(s.applyPlan)), "Roll out a plan"),
-		op("GET /api/v1/placement/fleet", "get_placement_fleet", admins, app.AuditRead, master(get(func(ctx context.Context) (planfile.Cluster, error) { return r.Fleet(ctx) })), "Get the fleet as the planner needs it"),
-		op("GET /api/v1/placement/verify", "verify_plan", admins, app.AuditRead, master(get(r.verify)), "Compare the last plan with the fleet and with measured round trips"),
-		op("POST /api/v1/placement/rollback", "roll_back_plan", admins, app.AuditAction, master(call(r.rollBack)), "Return to where the last rollout started, and get the plan for that"),
-		op("POST /api/v1/placement/abort", "abort_rollout", admins, app.AuditAction, master(do(func(x *exchange, _ app.None) error { return r.Abort(x.ctx(), x.call.Actor) })), "Stop a rollout where it is"),
+		op("GET /api/v1/placement/fleet", "get_placement_fleet", admins, app.AuditRead, master(get(func(ctx context.Context) (planfile.Cluster, error) { return r.Fleet(ctx) })), "Get the current fleet as input for the planner"),
+		op("GET /api/v1/placement/verify", "verify_plan", admins, app.AuditRead, master(get(r.verify)), "Compare the last plan with the fleet and with measured round-trip times"),
+		op("POST /api/v1/placement/rollback", "roll_back_plan", admins, app.AuditAction, master(call(r.rollBack)), "Roll back the last rollout and return the rollback plan"),
+		op("POST /api/v1/placement/abort", "abort_rollout", admins, app.AuditAction, master(do(func(x *exchange, _ app.None) error { return r.Abort(x.ctx(), x.call.Actor) })), "Abort a rollout without undoing its completed steps"),
 	)
 }
 
@@ -38,7 +38,7 @@ func (s *Server) placement(rd *app.Reader, in app.None) (api.Placement, error) {
 func rolloutOptions(in api.RollbackRequest) (api.RolloutOptions, error) {
 	o := api.RolloutOptions{Hold: time.Duration(*cmp.Or(in.Hold, new(api.Duration(api.DefaultHold)))), DryRun: in.DryRun}
 	if o.Hold < 0 || o.Hold > maxHold {
-		return o, app.Invalid("hold", "%q is not a time such as 30s, from 0s to %s", o.Hold, maxHold)
+		return o, app.Invalid("hold", "%q is not valid; use a duration such as 30s, from 0s to %s", o.Hold, maxHold)
 	}
 	return o, nil
 }
@@ -72,7 +72,7 @@ func (r *Rollouts) verify(ctx context.Context) (out api.RolloutReport, err error
 		return out, err
 	}
 	if state.Plan == nil {
-		return out, &crm.Error{Code: crm.CodeNotFound, Item: "plan", Message: "none was applied; see `tradepost plan` and `tradepost apply`"}
+		return out, &crm.Error{Code: crm.CodeNotFound, Item: "plan", Message: "no plan has been applied; see `tradepost plan` and `tradepost apply`"}
 	}
 	return r.Verify(state), nil
 }

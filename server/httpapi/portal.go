@@ -10,15 +10,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
-// portalPath is below which customers are served. What is there knows their sessions and no others, and what
-// is elsewhere does not know them.
+// portalPath is the path prefix of the customer portal. Its routes accept only customer sessions, and no
+// other route accepts them.
 const portalPath = "/portal"
 
-// cookieCustomer has the session of a customer.
+// cookieCustomer is the name of the customer session cookie.
 const cookieCustomer = "customer"
 
-// portalRoutes returns the routes by which customers sign in, and those of the API that are for
-// customers too.
+// portalRoutes returns the customer sign-in routes, and the API routes that customers may use.
 func (s *Server) portalRoutes(all []route) []route {
 	if s.cfg.Accounts.Portal == nil {
 		return nil
@@ -33,11 +32,11 @@ func (s *Server) portalRoutes(all []route) []route {
 	return out
 }
 
-// aboutBusiness hides the review queue and merges, which name staff.
+// hideInternalEntities hides review items and merges from customers, because they name staff.
 func aboutBusiness(serve func(*exchange) error) func(*exchange) error {
 	return func(x *exchange) error {
 		if name := x.r.PathValue("entity"); name == "attention" || name == "merge" {
-			return &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "there is no such entity"}
+			return &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "unknown entity"}
 		}
 		return serve(x)
 	}
@@ -67,20 +66,20 @@ func (s *Server) enterPortal(x *exchange, in api.PortalSignInRequest) (out api.C
 		return out, err
 	}
 	if err := x.call.SignedIn(access.CustomerActor(who.ID)); err != nil {
-		_ = portal.Leave(who.Session.ID) // nobody has its secret
+		_ = portal.Leave(who.Session.ID) // safe to ignore: the session secret was never sent
 		return out, err
 	}
-	if _, before, err := portal.Who(x.ctx(), cookie(x.r, cookieCustomer), false); err == nil {
+	if _, before, err := portal.Who(x.ctx(), s.cookie(x.r, cookieCustomer), false); err == nil {
 		if err := portal.Leave(before.ID); err != nil {
 			return out, err
 		}
 	}
-	setCookie(x, x.r, cookieCustomer, who.Secret)
+	s.setCookie(x, x.r, cookieCustomer, who.Secret)
 	return out, nil
 }
 
 func (s *Server) showCustomer(x *exchange, _ app.None) (api.CustomerText, error) {
-	who, _, err := s.cfg.Accounts.Portal.Who(x.ctx(), cookie(x.r, cookieCustomer), true)
+	who, _, err := s.cfg.Accounts.Portal.Who(x.ctx(), s.cookie(x.r, cookieCustomer), true)
 	if err != nil {
 		return api.CustomerText{}, err
 	}
@@ -90,17 +89,17 @@ func (s *Server) showCustomer(x *exchange, _ app.None) (api.CustomerText, error)
 func (s *Server) leavePortal(x *exchange, _ app.None) error {
 	err := s.cfg.Accounts.Portal.Leave(x.call.Session)
 	if err == nil {
-		setCookie(x, x.r, cookieCustomer, "")
+		s.setCookie(x, x.r, cookieCustomer, "")
 	}
 	return err
 }
 
-// setCustomerPassword needs a recent sign-in, as by a new link.
+// setCustomerPassword requires a recent sign-in, for example with a new link.
 func (s *Server) setCustomerPassword(x *exchange, in api.PasswordRequest) error {
 	if err := x.call.RequireRecentSession(s.now()); err != nil {
 		return err
 	}
-	_, session, err := s.cfg.Accounts.Portal.Who(x.ctx(), cookie(x.r, cookieCustomer), true)
+	_, session, err := s.cfg.Accounts.Portal.Who(x.ctx(), s.cookie(x.r, cookieCustomer), true)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
-// openPortal lets customers in at the node, and returns where it keeps their keys.
+// openPortal enables the customer portal and returns its credential store.
 func (m *matrix) openPortal(t *testing.T) *auth.CustomerKeys {
 	t.Helper()
 	dir := t.TempDir()
@@ -41,7 +41,7 @@ func (m *matrix) customer(t *testing.T, contact string) *guest {
 	return v
 }
 
-// invite returns the secret of the link that a contact is given.
+// invite invites a contact and returns the secret of the link.
 func (m *matrix) invite(t *testing.T, contact string) string {
 	t.Helper()
 	var in api.Invitation
@@ -53,7 +53,7 @@ func (m *matrix) invite(t *testing.T, contact string) string {
 	return secret
 }
 
-// A shop has two customers of one company and one of another, each with an order and a case.
+// A portalFixture has two companies, each with an order and two contacts. Each contact has a case.
 type shop struct {
 	*door
 	ids  map[string]string
@@ -84,7 +84,7 @@ func (s *shop) made(t *testing.T, name, entity, fields string) string {
 	return w.Record.ID
 }
 
-// letters has the server send mail, and what customers ask for.
+// runMailer enables email and starts the worker that sends the sign-in links that customers request.
 func (s *shop) letters(t *testing.T) *smtpsink.Sink {
 	sink := s.posted(t)
 	done := make(chan struct{})
@@ -93,7 +93,7 @@ func (s *shop) letters(t *testing.T) *smtpsink.Sink {
 	return sink
 }
 
-// A customer gets in by the link in a letter, once, and from then on by a password of his own.
+// A customer signs in with a single-use link from an email, and afterward with a password.
 func TestPortal_SignIn(t *testing.T) {
 	s := newShop(t)
 	sink := s.letters(t)
@@ -101,7 +101,7 @@ func TestPortal_SignIn(t *testing.T) {
 	link := func() string { return secretIn.FindStringSubmatch(sink.Next(t).Text)[1] }
 	v := s.guest()
 	v.want(t, "GET", "/portal/api/v1/session", "", 401, "auth/session_unknown")
-	v.want(t, "POST", "/portal/api/v1/link", `{"email":"rui@acme.example"}`, 204, "") // was not invited: there is no letter
+	v.want(t, "POST", "/portal/api/v1/link", `{"email":"rui@acme.example"}`, 204, "") // not invited, so no email is sent
 
 	s.do(t, "ana@example.com", "POST", "/api/v1/contact/"+eva+"/invitation", "{}", 403)
 	s.do(t, "system", "PATCH", "/api/v1/contact/"+eva, fmt.Sprintf(`{"owner":%q}`, s.ana), 200)
@@ -111,25 +111,25 @@ func TestPortal_SignIn(t *testing.T) {
 	}
 	secret := link()
 	v.want(t, "POST", "/portal/api/v1/session", `{"link":"`+secret+`"}`, 201, "EvaAcme")
-	s.guest().want(t, "POST", "/portal/api/v1/session", `{"link":"`+secret+`"}`, 401, "was used")
+	s.guest().want(t, "POST", "/portal/api/v1/session", `{"link":"`+secret+`"}`, 401, "already used")
 	v.want(t, "POST", "/portal/api/v1/password", `{"password":"short"}`, 400, "auth/password_weak")
 	v.want(t, "POST", "/portal/api/v1/password", `{"password":"ladder quartz violin"}`, 204, "")
 	v.want(t, "GET", "/portal/api/v1/session", "", 200, eva)
 	s.guest().want(t, "POST", "/portal/api/v1/session", `{"email":"eva@acme.example","password":"ladder quartz violin"}`, 201, eva)
 	_, wrong := s.guest().ask("POST", "/portal/api/v1/session", `{"email":"eva@acme.example","password":"guess"}`)
 	if _, nobody := s.guest().ask("POST", "/portal/api/v1/session", `{"email":"nobody@acme.example","password":"guess"}`); random.ReplaceAllString(nobody, "") == "" || cutID(nobody) != cutID(wrong) {
-		t.Errorf("a stranger is told %s, a customer %s", nobody, wrong)
+		t.Errorf("unknown address: got %s, want the same as for a wrong password: %s", nobody, wrong)
 	}
 
 	s.guest().want(t, "POST", "/portal/api/v1/link", `{"email":"nobody@acme.example"}`, 204, "")
 	s.guest().want(t, "POST", "/portal/api/v1/link", `{"email":"EVA@acme.example","language":"sk"}`, 204, "")
 	l := sink.Next(t)
 	if l.To != "Eva@Acme.example" || !strings.Contains(l.Text, "15 minút") {
-		t.Errorf("the letter is %+v", l)
+		t.Errorf("unexpected email: %+v", l)
 	}
 	s.pass(identity.LinkFor)
 	v.want(t, "POST", "/portal/api/v1/password", `{"password":"other quartz violin"}`, 403, "step_up_required")
-	s.guest().want(t, "POST", "/portal/api/v1/session", `{"link":"`+secretIn.FindStringSubmatch(l.Text)[1]+`"}`, 401, "too old")
+	s.guest().want(t, "POST", "/portal/api/v1/session", `{"link":"`+secretIn.FindStringSubmatch(l.Text)[1]+`"}`, 401, "has expired")
 
 	flood := s.guest()
 	flood.address = "203.0.113.9"
@@ -140,7 +140,7 @@ func TestPortal_SignIn(t *testing.T) {
 		}
 	}
 	if refused != 10 {
-		t.Errorf("%d of 20 questions were refused", refused)
+		t.Errorf("%d of 20 requests were rate limited, want 10", refused)
 	}
 	for _, body := range []string{``, `[]`, `{}`, `{"link":"x"}`, `{"link":"` + strings.Repeat("a", 5000) + `"}`, `{"link":"../../../../../../../../../../etc/passwd"}`, `{"email":7}`} {
 		if status, answer := s.guest().ask("POST", "/portal/api/v1/session", body); status != 400 && status != 401 {
@@ -149,20 +149,21 @@ func TestPortal_SignIn(t *testing.T) {
 	}
 }
 
-// cutID takes the number of the request out of a problem.
+// trimRequestID removes the request ID from a problem response.
 func cutID(problem string) string {
 	before, _, _ := strings.Cut(problem, `"request_id"`)
 	return before
 }
 
-// Whose contact was deleted, merged or closed, or got another address, is out at once, and his password does nothing.
+// A customer's session and password stop working as soon as the contact is deleted or merged, loses portal
+// access, or gets a new email address.
 func TestPortal_OutAtOnce(t *testing.T) {
 	for what, end := range map[string]func(t *testing.T, s *shop, id string){
 		"deleted": func(t *testing.T, s *shop, id string) { s.do(t, "system", "DELETE", "/api/v1/contact/"+id, "", 200) },
-		"closed": func(t *testing.T, s *shop, id string) {
+		"access disabled": func(t *testing.T, s *shop, id string) {
 			s.do(t, "system", "PATCH", "/api/v1/contact/"+id, `{"portal":false}`, 200)
 		},
-		"addressed otherwise": func(t *testing.T, s *shop, id string) {
+		"email changed": func(t *testing.T, s *shop, id string) {
 			s.do(t, "system", "PATCH", "/api/v1/contact/"+id, `{"email":"eva@new.example"}`, 200)
 		},
 		"merged": func(t *testing.T, s *shop, id string) {
@@ -181,8 +182,7 @@ func TestPortal_OutAtOnce(t *testing.T) {
 	}
 }
 
-// The session of a customer opens what is for customers, below /portal, and nothing else; that of who
-// works here opens nothing there.
+// A customer session works only for customer routes under /portal. A staff session does not work there.
 func TestPortal_EveryRoute(t *testing.T) {
 	s := newShop(t)
 	eva, ana := s.customer(t, s.ids["EvaAcme"]), s.guest()
@@ -198,7 +198,7 @@ func TestPortal_EveryRoute(t *testing.T) {
 			t.Errorf("%s %s with a customer's session: %d %.200s", r.method, path, status, answer)
 		}
 		if r.method == "DELETE" && r.path == "/api/v1/session" || r.path == "/api/v1/changes" {
-			continue // they work, and end the test
+			continue // these would end the session or block the test
 		}
 		status, answer := eva.ask(r.method, "/portal"+path, "{}")
 		there := status != http.StatusNotFound && status != http.StatusMethodNotAllowed
@@ -208,7 +208,7 @@ func TestPortal_EveryRoute(t *testing.T) {
 		if r.allow == customers {
 			open++
 			if status, answer := ana.ask(r.method, "/portal"+path, "{}"); status != http.StatusUnauthorized {
-				t.Errorf("%s /portal%s for who works here: %d %.200s", r.method, path, status, answer)
+				t.Errorf("%s /portal%s with a staff session: %d %.200s", r.method, path, status, answer)
 			}
 		}
 	}
@@ -217,7 +217,7 @@ func TestPortal_EveryRoute(t *testing.T) {
 	}
 }
 
-// Nothing of others, and nothing that is said among those who work here, is in any answer, number or error.
+// No response, count or error reveals other customers' records or internal notes.
 func TestPortal_Hostile(t *testing.T) {
 	s := newShop(t)
 	eva := s.customer(t, s.ids["EvaAcme"])
@@ -229,18 +229,18 @@ func TestPortal_Hostile(t *testing.T) {
 		"order/" + s.ids["Acme order"], "case/" + s.ids["EvaAcme case"] + "?expand=*", "order?filter=" + `account.name=="Bolt"`, "case?sort=account.name&expand=account"} {
 		for _, word := range []string{"Bolt", "Rui", "secret remark", "rude", "pays late", "credit", "@example.com", "system", "created_by", "updated_by", "owner"} {
 			if answer := get(strings.ReplaceAll(path, `"`, "%22")); strings.Contains(strings.ReplaceAll(answer, "credit_note", ""), word) && !strings.Contains(path, word) {
-				t.Errorf("%s tells of %s: %.600s", path, word, answer)
+				t.Errorf("%s reveals %s: %.600s", path, word, answer)
 			}
 		}
 	}
-	// What is another's is answered as what is not there.
+	// Another customer's record gets the same response as a missing one.
 	none := "01890f3e-7c5a-7d2b-8e4f-0123456789ab"
 	for entity, id := range map[string]string{"order": s.ids["Bolt order"], "contact": s.ids["RuiAcme"], "case": s.ids["RuiAcme case"], "message": s.ids["RuiAcme message"], "account": s.ids["Bolt"]} {
 		for method, body := range map[string]string{"GET": "", "PATCH": `{}`} {
 			status, his := eva.ask(method, "/portal/api/v1/"+entity+"/"+id, body)
 			missing, nobodys := eva.ask(method, "/portal/api/v1/"+entity+"/"+none, body)
 			if status != missing || strings.ReplaceAll(cutID(his), id, none) != cutID(nobodys) {
-				t.Errorf("%s %s: %d %s, and where there is none %d %s", method, entity, status, his, missing, nobodys)
+				t.Errorf("%s %s: %d %s, but a missing record gives %d %s", method, entity, status, his, missing, nobodys)
 			}
 		}
 	}
@@ -250,13 +250,13 @@ func TestPortal_Hostile(t *testing.T) {
 		}
 	}
 	for name, try := range map[string][2]string{
-		"a message in another's case":     {"message", fmt.Sprintf(`{"case":%q,"body":"x"}`, s.ids["RuiAcme case"])},
-		"a message in the company's name": {"message", fmt.Sprintf(`{"case":%q,"body":"x","from":"company"}`, s.ids["EvaAcme case"])},
-		"a case of another":               {"case", fmt.Sprintf(`{"subject":"x","contact":%q}`, s.ids["RuiAcme"])},
-		"an urgent case":                  {"case", fmt.Sprintf(`{"subject":"x","contact":%q,"priority":"urgent"}`, s.ids["EvaAcme"])},
-		"a number of one's own":           {"case", fmt.Sprintf(`{"subject":"x","contact":%q,"number":"CS-1"}`, s.ids["EvaAcme"])},
-		"feedback of another":             {"feedback", fmt.Sprintf(`{"score":1,"given_at":"2026-11-20T10:00:00Z","contact":%q}`, s.ids["RuiBolt"])},
-		"an order":                        {"order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20"}`, s.ids["Acme"])},
+		"a message in another customer's case": {"message", fmt.Sprintf(`{"case":%q,"body":"x"}`, s.ids["RuiAcme case"])},
+		"a message in the company's name":      {"message", fmt.Sprintf(`{"case":%q,"body":"x","from":"company"}`, s.ids["EvaAcme case"])},
+		"a case for another contact":           {"case", fmt.Sprintf(`{"subject":"x","contact":%q}`, s.ids["RuiAcme"])},
+		"an urgent case":                       {"case", fmt.Sprintf(`{"subject":"x","contact":%q,"priority":"urgent"}`, s.ids["EvaAcme"])},
+		"a custom case number":                 {"case", fmt.Sprintf(`{"subject":"x","contact":%q,"number":"CS-1"}`, s.ids["EvaAcme"])},
+		"feedback for another contact":         {"feedback", fmt.Sprintf(`{"score":1,"given_at":"2026-11-20T10:00:00Z","contact":%q}`, s.ids["RuiBolt"])},
+		"an order":                             {"order", fmt.Sprintf(`{"account":%q,"order_date":"2026-11-20"}`, s.ids["Acme"])},
 	} {
 		if status, answer := eva.ask("POST", "/portal/api/v1/"+try[0], try[1]); status < 400 {
 			t.Errorf("%s: %d %s", name, status, answer)
@@ -269,7 +269,7 @@ func TestPortal_Hostile(t *testing.T) {
 	}
 }
 
-// What a customer and a clerk write to each other says who has written it, and moves the case.
+// Messages between a customer and staff record their sender and update the case's status.
 func TestPortal_Case(t *testing.T) {
 	s := newShop(t)
 	eva := s.customer(t, s.ids["EvaAcme"])
@@ -279,17 +279,17 @@ func TestPortal_Case(t *testing.T) {
 	s.do(t, "ana@example.com", "POST", "/api/v1/message", fmt.Sprintf(`{"case":%q,"body":"Which one?"}`, w.Record.ID), 201)
 	s.do(t, "system", "PATCH", at, `{"status":"pending"}`, 200)
 	if answer := s.do(t, "system", "GET", at, "", 200); !strings.Contains(answer, "responded_at") || !strings.Contains(answer, `"paused_at"`) && strings.Contains(answer, "respond_by") {
-		t.Errorf("it was answered: %s", answer)
+		t.Errorf("case after the staff reply: %s", answer)
 	}
 	eva.want(t, "POST", "/portal/api/v1/message", fmt.Sprintf(`{"case":%q,"body":"The red one"}`, w.Record.ID), 201, `"from":"customer"`)
 	eva.want(t, "GET", "/portal/api/v1/message?sort=created_at&filter=case=='"+w.Record.ID+"'", "", 200, `"from":"company"`)
 	if answer := s.do(t, "system", "GET", at, "", 200); !strings.Contains(answer, `"status":"assigned"`) {
-		t.Errorf("the customer has answered: %s", answer)
+		t.Errorf("case after the customer's reply: %s", answer)
 	}
 	eva.want(t, "POST", "/portal/api/v1/feedback", fmt.Sprintf(`{"score":5,"case":%q,"contact":%q,"given_at":"2026-11-20T10:00:00Z"}`, w.Record.ID, s.ids["EvaAcme"]), 201, "")
 }
 
-// A customer names nothing that is another's, and cannot tell it from what is not there.
+// A customer cannot link to another customer's record, or distinguish it from a missing one.
 func TestPortal_NamesOnlyHisOwn(t *testing.T) {
 	s := newShop(t)
 	eva := s.customer(t, s.ids["EvaAcme"])
@@ -306,10 +306,10 @@ func TestPortal_NamesOnlyHisOwn(t *testing.T) {
 		status, his := eva.ask("POST", path, strings.Replace(try.body, "ID", id, 1))
 		_, nobodys := eva.ask("POST", path, strings.Replace(try.body, "ID", none, 1))
 		if status != 404 || strings.ReplaceAll(cutID(his), id, none) != cutID(nobodys) {
-			t.Errorf("a %s with %s: %d %s, and where there is none %s", try.entity, try.other, status, his, nobodys)
+			t.Errorf("a %s with %s: %d %s, but a missing record gives %s", try.entity, try.other, status, his, nobodys)
 		}
 	}
-	// What has the id of a contact would be shown to that person.
+	// A record with the same ID as a contact would be visible to that contact.
 	for _, id := range []string{s.ids["EvaAcme"], s.ids["RuiBolt"]} {
 		if status, answer := eva.ask("POST", "/portal/api/v1/case", fmt.Sprintf(`{"id":%q,"subject":"x","contact":%q}`, id, s.ids["EvaAcme"])); status != 403 {
 			t.Errorf("a case with the id of a contact: %d %s", status, answer)
@@ -322,7 +322,7 @@ func TestPortal_NamesOnlyHisOwn(t *testing.T) {
 	}
 }
 
-// What is still being written is not the customer's, nor are its lines.
+// Customers cannot see draft documents or their lines.
 func TestPortal_Drafts(t *testing.T) {
 	s := newShop(t)
 	eva := s.customer(t, s.ids["EvaAcme"])
@@ -333,7 +333,7 @@ func TestPortal_Drafts(t *testing.T) {
 			t.Helper()
 			for _, path := range []string{entity, entity + "/" + id, entity + "_line"} {
 				if _, answer := eva.ask("GET", "/portal/api/v1/"+path, ""); strings.Contains(answer, "haggled") != want {
-					t.Errorf("%s is to be shown: %v, but: %s", path, want, answer)
+					t.Errorf("%s: want visible = %v, got %s", path, want, answer)
 				}
 			}
 		}
@@ -343,7 +343,8 @@ func TestPortal_Drafts(t *testing.T) {
 	}
 }
 
-// A thief who keeps still while the portal is closed to the customer is not let in again with him.
+// Inviting a customer again does not revive a stolen session or password that went unused while portal
+// access was disabled.
 func TestPortal_InvitedAnew(t *testing.T) {
 	s := newShop(t)
 	id := s.ids["EvaAcme"]
@@ -355,7 +356,8 @@ func TestPortal_InvitedAnew(t *testing.T) {
 	thief.want(t, "GET", "/portal/api/v1/order", "", 401, "")
 }
 
-// Who may not let a contact use the portal gets no link of one who does: it would show him what that one sees.
+// A user who may not grant portal access cannot get a link for a contact who already has it. The link
+// would let the user act as that customer.
 func TestPortal_InvitedByWhoMayNot(t *testing.T) {
 	s := newShop(t)
 	s.invite(t, s.ids["EvaAcme"])
@@ -364,7 +366,8 @@ func TestPortal_InvitedByWhoMayNot(t *testing.T) {
 	s.do(t, "tom@example.com", "POST", "/api/v1/contact/"+s.ids["EvaAcme"]+"/invitation", "{}", 403)
 }
 
-// The address of who is no customer any more leaves the disk, also if he never comes back.
+// A former customer's credentials, which include the email address, are deleted from disk even if the
+// customer never returns.
 func TestPortal_Forgets(t *testing.T) {
 	s := newShop(t)
 	s.invite(t, s.ids["EvaAcme"])
@@ -373,9 +376,9 @@ func TestPortal_Forgets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour+time.Second)
 		defer cancel()
-		must(t, accounts.New(*s.server.cfg.Accounts).Run(ctx)) // with a queue that is made in the bubble
+		must(t, accounts.New(*s.server.cfg.Accounts).Run(ctx)) // a new service, so that its queue is created inside the synctest bubble
 	})
 	if left, err := s.keys.Customers(); err != nil || len(left) != 1 || left[0] != s.ids["RuiAcme"] {
-		t.Errorf("there are keys of %v, %v; want only Rui's", left, err)
+		t.Errorf("got credentials for %v, %v, want only Rui's", left, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// make creates a record as the actor and returns its id.
+// create creates a record as the actor and returns its ID.
 func (m *matrix) make(t *testing.T, actor, entity, format string, args ...any) string {
 	t.Helper()
 	var made struct{ Record struct{ ID string } }
@@ -15,7 +15,7 @@ func (m *matrix) make(t *testing.T, actor, entity, format string, args ...any) s
 	return made.Record.ID
 }
 
-// The file of a dashboard has its cards in their order, and of each only what may be exported.
+// A dashboard export has the cards in order, and only the data that the user may export.
 func TestDashboardFile(t *testing.T) {
 	const ana, rui = "ana@example.com", "rui@example.com"
 	m := newRightsSite(t)
@@ -37,23 +37,24 @@ func TestDashboardFile(t *testing.T) {
 	place(1, `"name":"Leads","entity":"lead"`)
 	const leads = "\ufeffLeads\nNumber\n0\n\n'=Accounts\n"
 	if got := m.do(t, ana, "GET", file, "", 200); !strings.HasPrefix(got, leads+"Name,Number\nAcme,1\n\"As of") {
-		t.Errorf("who may export all gets\n%s", got)
+		t.Errorf("unexpected export for an admin:\n%s", got)
 	}
-	if got := m.do(t, rui, "GET", file, "", 200); !strings.HasPrefix(got, leads) || strings.Contains(got, "Acme") || !strings.Contains(got, "your role does not let you") {
-		t.Errorf("who may export only leads gets\n%s", got)
+	if got := m.do(t, rui, "GET", file, "", 200); !strings.HasPrefix(got, leads) || strings.Contains(got, "Acme") || !strings.Contains(got, "you do not have permission to export") {
+		t.Errorf("unexpected export for a user who may export only leads:\n%s", got)
 	}
 }
 
-// A report by name is a list: who may export only his own records gets no file that counts those of others.
+// A report grouped by name amounts to a list, so a user who may export only their own records cannot
+// export a report that includes others.
 func TestReportFile_OnlyOfWhatMayBeExported(t *testing.T) {
 	const sam = "sam@example.com"
 	m := newRightsSite(t)
 	id := m.make(t, "system", "user", `{"name":"Sam","email":%q,"roles":["sales"],"site":"lisbon"}`, sam)
-	m.make(t, "system", "lead", `{"last_name":"His","territory":"lis","owner":%q}`, id)
+	m.make(t, "system", "lead", `{"last_name":"Owned","territory":"lis","owner":%q}`, id)
 	m.make(t, "system", "lead", `{"last_name":"Theirs","territory":"lis"}`)
 	const file = "/api/v1/reports/file?format=csv&entity=lead&group=last_name"
 	m.do(t, sam, "GET", file, "", 403)
-	if got := m.do(t, sam, "GET", file+"&filter=owner=='"+id+"'", "", 200); !strings.Contains(got, "His,1") {
-		t.Errorf("of his own he gets\n%s", got)
+	if got := m.do(t, sam, "GET", file+"&filter=owner=='"+id+"'", "", 200); !strings.Contains(got, "Owned,1") {
+		t.Errorf("unexpected export of the user's own leads:\n%s", got)
 	}
 }

@@ -19,8 +19,7 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
-// statuses is the one table of codes and HTTP statuses. A code that is not in
-// it is internal.
+// statuses maps each error code to its HTTP status. Any other code is sent with status 500.
 var statuses = map[crm.Code]int{
 	crm.CodeInvalid:           http.StatusBadRequest,
 	crm.CodeUnknownEntity:     http.StatusNotFound,
@@ -87,10 +86,10 @@ var statuses = map[crm.Code]int{
 	mail.CodeRefused:          http.StatusBadGateway,
 	backup.CodeTarget:         http.StatusServiceUnavailable,
 	mail.CodeUnavailable:      http.StatusServiceUnavailable,
-	"site_has_replica":        http.StatusConflict, // package master's, which is not imported for a word
+	"site_has_replica":        http.StatusConflict, // defined in package master, which is not worth importing for one constant
 }
 
-// retryAfter holds, in seconds, the codes that a later try may cure by itself.
+// retryAfter holds the Retry-After value, in seconds, of each transient error.
 var retryAfter = map[crm.Code]string{
 	crm.CodeUnavailable:  "2",
 	crm.CodeNoLeader:     "2",
@@ -103,14 +102,14 @@ var retryAfter = map[crm.Code]string{
 	identity.CodeTooMany: "15",
 }
 
-// problemOf returns the response to err.
+// problemOf converts err to an RFC 9457 problem.
 func problemOf(err error) api.Problem {
 	p := app.Problem(err)
 	p.Status = cmp.Or(statuses[p.Code], http.StatusInternalServerError)
 	return p
 }
 
-// fail writes the problem of err and logs what is this node's fault.
+// fail sends err as a problem response and logs internal errors.
 func (x *exchange) fail(err error) {
 	s, r, p := x.server, x.r, problemOf(err)
 	x.status, x.outcome = 0, p.Code
@@ -136,7 +135,7 @@ func (x *exchange) fail(err error) {
 	}
 	body, err := json.Marshal(p)
 	if err != nil {
-		panic("httpapi: a problem does not encode: " + err.Error())
+		panic("httpapi: cannot encode problem: " + err.Error())
 	}
 	x.WriteHeader(p.Status)
 	x.Write(append(body, '\n'))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Every answer, also to a mistake, tells browsers how to treat it.
+// Every response, including errors, has the security headers.
 func TestProtect(t *testing.T) {
 	d := newDoor(t)
 	for path, status := range map[string]int{"/signin": 200, "/signin/page.js": 200, "/livez": 200, "/openapi.json": 200, "/metrics": 200, "/api/v1/account": 200, "/api/v1/user/" + d.ana: 200,
@@ -21,7 +21,7 @@ func TestProtect(t *testing.T) {
 				t.Errorf("%s: %d %v", path, w.Code, h)
 			}
 			if kept := h.Get("Cache-Control") != "no-store"; kept != (path == "/signin/page.js") {
-				t.Errorf("%s may be kept: %t", path, kept)
+				t.Errorf("%s: cacheable = %t", path, kept)
 			}
 			if h.Get("Strict-Transport-Security") != "" != (scheme == "https") {
 				t.Errorf("%s by %s: %v", path, scheme, h)

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// proxies are the networks of the proxies in front of the node, beside those on its own machine.
+// proxies are the networks of trusted reverse proxies. Loopback addresses are always trusted.
 type proxies []netip.Prefix
 
 func (p proxies) trust(a netip.Addr) bool {
 	return a.IsLoopback() || slices.ContainsFunc(p, func(n netip.Prefix) bool { return n.Contains(a) })
 }
 
-// unveil has a request come from who has sent it to the first of the proxies. Each of them adds at the end of
-// X-Forwarded-For whom it was asked by, and what stands before that is only what it was told. So the
-// list is read from its end, for as long as a proxy has written it.
+// resolveClientAddr sets r.RemoteAddr to the address of the client behind the trusted proxies. Each proxy
+// appends its peer's address to X-Forwarded-For, and the client can forge earlier entries. The list is
+// therefore read from right to left, up to the first untrusted address.
 func (p proxies) unveil(r *http.Request) {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	from := peer.Addr().Unmap()
@@ -36,7 +36,7 @@ func (p proxies) unveil(r *http.Request) {
 	r.RemoteAddr = netip.AddrPortFrom(from, peer.Port()).String()
 }
 
-// parseHop reads an address, which some proxies write with its port.
+// parseHop parses one X-Forwarded-For entry. Some proxies include the port.
 func parseHop(text string) (netip.Addr, bool) {
 	text = strings.TrimSpace(text)
 	a, err := netip.ParseAddr(strings.Trim(text, "[]"))

@@ -34,17 +34,17 @@ func TestConsistency(t *testing.T) {
 	get("local", "local", "", 200, "")
 	get("leader", "leader", "", 200, "")
 	get("bounded", "bounded;max=5s", "", 200, "")
-	get("bounded with a blank", "bounded; max=5s", "", 200, "")
+	get("bounded with a space", "bounded; max=5s", "", 200, "")
 	get("session", "session", "1.1.3.1", 200, "")
-	get("session by its mark", "", "1.1.3.1", 200, "")
+	get("session implied by a token", "", "1.1.3.1", 200, "")
 	get("session ahead", "session", "1.99999.3.1", 503, "stale")
-	get("session of an edit to come", "", "1.1.3.99999", 503, "stale")
-	get("local in spite of a mark", "local", "1.99999.3.1", 200, "")
+	get("session ahead of local edits", "", "1.1.3.99999", 503, "stale")
+	get("local ignores the session token", "local", "1.99999.3.1", 200, "")
 	for _, bad := range []string{"strong", "bounded", "bounded;max=", "bounded;max=0s", "bounded;max=-1s", "bounded;max=48h", "bounded;max=5", "local;max=5s", "session"} {
 		get("bad "+bad, bad, "", 400, "invalid")
 	}
 	for _, bad := range []string{"1", "1.2.3", "1.2.3.4.5", "1.2.3.x", "1.2.99999999999.4", "-1.2.3.4", "1..3.4"} {
-		get("bad mark "+bad, "", bad, 400, "invalid")
+		get("bad session token "+bad, "", bad, 400, "invalid")
 	}
 	s.hold()
 	s.mu.Lock()
@@ -52,10 +52,10 @@ func TestConsistency(t *testing.T) {
 	s.noLeader = true
 	s.mu.Unlock()
 	get("too far behind", "bounded;max=5s", "", 503, "stale")
-	get("far enough", "bounded;max=5m", "", 200, "")
+	get("fresh enough", "bounded;max=5m", "", 200, "")
 	get("no leader", "leader", "", 503, "no_leader")
-	s.run(t, scenario{name: "says how stale it is", method: "GET", path: "/api/v1/account", status: 200, wantHeader: map[string]string{api.HeaderStaleness: "60.250", api.HeaderConnected: "false"}})
-	s.run(t, scenario{name: "counts", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_read_bounded_rejected_total 1\n"}})
+	s.run(t, scenario{name: "reports staleness", method: "GET", path: "/api/v1/account", status: 200, wantHeader: map[string]string{api.HeaderStaleness: "60.250", api.HeaderConnected: "false"}})
+	s.run(t, scenario{name: "counts rejections", method: "GET", path: "/metrics", status: 200, want: []string{"tradepost_read_bounded_rejected_total 1\n"}})
 }
 
 func TestMetrics_Lint(t *testing.T) {
@@ -90,7 +90,7 @@ func TestMetrics_Lint(t *testing.T) {
 	}
 }
 
-// Every code that package crm declares has a status, and an answer with it.
+// Every error code in package crm has an HTTP status and round-trips through a problem.
 func TestProblem_EveryCode(t *testing.T) {
 	codes := declaredCodes(t)
 	if len(codes) < 28 {
@@ -108,12 +108,12 @@ func TestProblem_EveryCode(t *testing.T) {
 		}
 		if code == crm.CodeInternal {
 			if strings.Contains(p.Detail, "message") || p.Item != "" {
-				t.Errorf("internal matters are told: %+v", p)
+				t.Errorf("internal details are exposed: %+v", p)
 			}
 			continue
 		}
 		if back := p.Err(); *back != (crm.Error{Code: code, Op: "op", Item: "item", Message: "message"}) {
-			t.Errorf("%s comes back as %+v", code, back)
+			t.Errorf("%s round-trips to %+v", code, back)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func declaredCodes(t *testing.T) []crm.Code {
 	return out
 }
 
-// What is internal is logged, not told.
+// Internal errors are logged, and their details are not sent to the client.
 func TestFailures(t *testing.T) {
 	for name, tc := range map[string]struct {
 		node   func(app.Node) app.Node
@@ -177,7 +177,7 @@ func TestNew_RefusesHalfAConfig(t *testing.T) {
 		cfg := newSite(t, nil).server.cfg
 		cut(&cfg)
 		if _, err := New(cfg); err == nil {
-			t.Error("a Config that lacks something is taken")
+			t.Error("New accepted an incomplete Config")
 		}
 	}
 }
@@ -205,7 +205,7 @@ func BenchmarkPointRead(b *testing.B) {
 	})
 }
 
-// A read costs little more when it is put on record.
+// Audit logging should add little to the cost of a point read.
 func BenchmarkPointRead_Witness(b *testing.B) {
 	for _, name := range []string{"with", "without"} {
 		b.Run(name, func(b *testing.B) {

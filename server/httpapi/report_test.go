@@ -10,7 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// 100 EUR and 10 USD; the rate of the order's day counts, not that of the day it was wanted on.
+// Amounts are converted at the exchange rate of the order date, unless the report names another date
+// field.
 func TestReport_InOneCurrency(t *testing.T) {
 	s := newSite(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -34,8 +35,8 @@ func TestReport_InOneCurrency(t *testing.T) {
 			t.Errorf("%s by %q:\n%s, want\n%s", c.entity, c.date, got, c.want)
 		}
 	}
-	s.run(t, scenario{name: "no currency is the organisation's own", method: "GET", path: "/api/v1/reports?entity=order&measure=sum(total)&currency=own", status: 400, code: "invalid"})
-	s.run(t, scenario{name: "a date for nothing", method: "GET", path: "/api/v1/reports?entity=order&rate_date=order_date", status: 400, code: "invalid"})
+	s.run(t, scenario{name: "organization has no default currency", method: "GET", path: "/api/v1/reports?entity=order&measure=sum(total)&currency=own", status: 400, code: "invalid"})
+	s.run(t, scenario{name: "rate date without currency", method: "GET", path: "/api/v1/reports?entity=order&rate_date=order_date", status: 400, code: "invalid"})
 }
 
 func TestReport_SaysHowManyRowsItOmits(t *testing.T) {

@@ -10,19 +10,20 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// A route declares one operation of the API. Serving, access control, the audit log, metrics and the
-// OpenAPI document all follow from it.
+// A route declares one operation of the API. Request handling, access control, audit logging, metrics and
+// the OpenAPI document are all derived from it.
 type route struct {
 	method, path     string // the path is also the route label of the metrics
-	under            string // portalPath or "": what precedes the path
-	tag, id, summary string // for the OpenAPI document; a route without an id is not in it
+	under            string // path prefix: portalPath or ""
+	tag, id, summary string // for the OpenAPI document, which omits routes without an id
 	allow            permission
 	audit            app.AuditPolicy
 	options          option
 	handler
 }
 
-// A permission says who may call a route. What they may see and change then depends on their roles.
+// A permission says who may call a route. The caller's roles then determine which records they may see and
+// change.
 type permission int
 
 // The zero permission is not valid.
@@ -34,23 +35,23 @@ const (
 	admins                          // callers with all permissions; a change or an export needs a recent sign-in
 )
 
-// An option is a set of exceptions that a route needs.
+// An option is a bit set of flags that modify how a route is served.
 type option int
 
 const (
 	created        option = 1 << iota // success is 201
 	mayCreate                         // success is 200, or 201 if the edit creates a record
 	accepted                          // success is 202
-	ranges                            // a Range header is answered with 206, or with 416 and no problem
+	ranges                            // supports Range requests: 206, or 416 without a problem body
 	slow                              // no read or write deadline
 	waits                             // takes wait and timeout; app.AuditEdit implies it
 	idempotent                        // its use case honors Idempotency-Key; app.AuditEdit implies it
 	hashes                            // hashes a password, which costs more
-	recentLogin                       // grants access or discloses keys, so a token alone is not enough
-	whileLocked                       // shows no customer data, so it is served while Config.Locked fails, and while drained
-	whileDrained                      // concerns this node, so no other node could serve it
-	editsCustomers                    // for admins, but refused while drained: the outbox must stay empty
-	notDemand                         // does not count as demand of clients
+	recentLogin                       // grants access or discloses keys, so it requires a recent sign-in even with a token
+	whileLocked                       // returns no customer data, so it is served while the node is locked (Config.Locked) or drained
+	whileDrained                      // served while drained, because no other node could serve it
+	editsCustomers                    // an admin route that is rejected while drained, because the outbox must stay empty
+	notDemand                         // not counted as client demand for placement
 )
 
 func (r *route) has(o option) bool { return r.options&o != 0 }
@@ -68,7 +69,7 @@ func op(pattern, id string, allow permission, audit app.AuditPolicy, h handler, 
 	return r
 }
 
-// status returns the status of success, for a result that does not choose its own.
+// status returns the route's default success status. Some results override it.
 func (r *route) status() int {
 	switch {
 	case r.has(created):
@@ -81,7 +82,8 @@ func (r *route) status() int {
 	return http.StatusOK
 }
 
-// action names what a route does: by the fixed words of its path, or by its method.
+// action returns the route's action name for the audit log, derived from the literal segments of its path
+// or from its method.
 func (r *route) action() string {
 	var words []string
 	for word := range strings.SplitSeq(strings.TrimPrefix(r.path, "/api/v1/"), "/") {
@@ -102,7 +104,7 @@ func (r *route) action() string {
 	return strings.Join(words, ".")
 }
 
-// A handler serves a route, and knows the types of its input and its result.
+// A handler serves a route and records the types of its input and its result.
 type handler struct {
 	in    *binder
 	out   reflect.Type // nil: the handler writes the response itself
@@ -111,7 +113,7 @@ type handler struct {
 	serve func(*exchange) error
 }
 
-// handle adapts a function that needs HTTP itself, such as cookies.
+// handle adapts a function that needs access to the HTTP exchange, for example for cookies.
 func handle[In, Out any](fn func(*exchange, In) (Out, error)) handler {
 	h := stream(func(x *exchange, in In) error {
 		start := x.server.now()
@@ -126,7 +128,7 @@ func handle[In, Out any](fn func(*exchange, In) (Out, error)) handler {
 	return h
 }
 
-// stream adapts a function that writes its own response, of one of the media types.
+// stream adapts a function that writes its own response in one of the given media types.
 func stream[In any](fn func(*exchange, In) error, media ...string) handler {
 	b := newBinder(reflect.TypeFor[In]())
 	return handler{in: b, media: media, serve: func(x *exchange) error {
@@ -143,7 +145,7 @@ func call[In, Out any](fn func(context.Context, *app.Call, In) (Out, error)) han
 	return handle(func(x *exchange, in In) (Out, error) { return fn(x.ctx(), &x.call, in) })
 }
 
-// read adapts a use case that is one read. kind labels it in the query metrics.
+// read adapts a use case that runs in a single read. kind labels it in the query metrics.
 func read[In, Out any](kind string, fn func(*app.Reader, In) (Out, error)) handler {
 	return handle(func(x *exchange, in In) (Out, error) {
 		return app.Query(x.ctx(), &x.call, func(rd *app.Reader) (Out, error) { return fn(rd, in) })
@@ -155,7 +157,7 @@ func get[Out any](fn func(context.Context) (Out, error)) handler {
 	return handle(func(x *exchange, _ app.None) (Out, error) { return fn(x.ctx()) })
 }
 
-// list is get for a list without pages.
+// list is like get, for an unpaginated list.
 func list[T any](fn func(context.Context) ([]T, error)) handler {
 	return get(func(ctx context.Context) (out api.Items[T], err error) {
 		out.Items, err = fn(ctx)
@@ -179,11 +181,11 @@ func (h handler) as(media ...string) handler {
 	return h
 }
 
-// only makes the handler answer not_found unless this node offers the operation. who names the
+// only makes the handler return not_found unless this node offers the operation. offeredBy describes the
 // nodes that do.
-func (h handler) only(offered bool, op, who string) handler {
+func (h handler) only(offered bool, op, offeredBy string) handler {
 	if !offered {
-		h.serve = func(*exchange) error { return app.NotOffered(op, who) }
+		h.serve = func(*exchange) error { return app.NotOffered(op, offeredBy) }
 	}
 	return h
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
-// A report leaves once for each day, from one node, also if that was away; one that did not leave is tried again.
+// A scheduled report is sent once per day by one node, and only once after downtime. A failed delivery is
+// retried.
 func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
 	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
@@ -41,14 +42,14 @@ func TestSchedule(t *testing.T) {
 		must(t, s.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
 		for range want {
 			if l := sink.Next(t); l.Subject != "Accounts" || len(l.Files) != 1 || !strings.Contains(l.Text, "https://lisbon.example.com/app/reports/"+report) {
-				t.Errorf("the letter is %+v", l)
+				t.Errorf("unexpected email: %+v", l)
 			}
 		}
 		if more := sink.Waiting(); more > 0 {
-			t.Errorf("%d letters too many", more)
+			t.Errorf("got %d extra emails", more)
 		}
 	}
-	look(0, 0) // nine o'clock was before there was a schedule
+	look(0, 0) // the schedule was created after 9:00
 	look(24*time.Hour, 2)
 	look(time.Minute, 0)
 	look(5*24*time.Hour, 2)
@@ -59,13 +60,14 @@ func TestSchedule(t *testing.T) {
 	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
 	if page.Items[0].Text("trouble") == "" {
-		t.Error("nobody is told that the report did not leave")
+		t.Error("the schedule does not record the failed delivery")
 	}
 	sender.Server = sink.Addr
 	look(0, 2)
 }
 
-// newMailSite has the admins Ana and Rui. Tomorrow lets a day pass, and sends what is due.
+// newMailServer starts a server with the admins Ana and Rui. tomorrow advances the clock by one day and
+// sends the reports that are due.
 func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subjects []string, err error)) {
 	sink := smtpsink.New(t, nil, false, nil)
 	m = newRightsSite(t)
@@ -89,7 +91,7 @@ func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subj
 
 const daily = `{%q:%q,"every":"day","to":"rui@example.com","format":"csv","node":7}`
 
-// A report whose author has left is not sent, and keeps nobody else's back.
+// A report whose author was deactivated is not sent, and does not block other reports.
 func TestSchedule_AuthorHasLeft(t *testing.T) {
 	m, users, tomorrow := newMailSite(t)
 	for _, name := range []string{"ana", "rui"} {
@@ -98,11 +100,12 @@ func TestSchedule_AuthorHasLeft(t *testing.T) {
 	}
 	m.do(t, "system", "PATCH", "/api/v1/user/"+users[0], `{"active":false}`, 200)
 	if got, err := tomorrow(); !slices.Equal(got, []string{"rui"}) {
-		t.Errorf("the letters are %q (%v), want only Rui's", got, err)
+		t.Errorf("got emails %q (%v), want only Rui's", got, err)
 	}
 }
 
-// Who changes what somebody else has sent does not get to see what only that one may.
+// A schedule stops if another user changes its report or dashboard, who could otherwise receive data with
+// the schedule owner's permissions.
 func TestSchedule_ChangedByAnother(t *testing.T) {
 	const ana, rui = "ana@example.com", "rui@example.com"
 	m, _, tomorrow := newMailSite(t)
@@ -118,7 +121,7 @@ func TestSchedule_ChangedByAnother(t *testing.T) {
 	look := func(want ...string) {
 		t.Helper()
 		if got, err := tomorrow(); err != nil || !slices.Equal(got, want) {
-			t.Fatalf("the letters are %q (%v), want %q", got, err, want)
+			t.Fatalf("got emails %q (%v), want %q", got, err, want)
 		}
 	}
 	look("Accounts", "Early", "Late")

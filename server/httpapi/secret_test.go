@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Who opens a record that is marked is told of to its owner, once an hour.
+// The owner of a VIP record is notified, at most once per hour, when another user opens it.
 func TestVIP(t *testing.T) {
 	m := newRightsSite(t)
 	m.restart(func(c *setup) { c.Core.Self = deskNode })
@@ -32,12 +32,13 @@ func TestVIP(t *testing.T) {
 		m.do(t, who+"@example.com", "GET", "/api/v1/account/"+ids["plain"], "", 200)
 	}
 	m.told(t)
-	if got := m.do(t, "ana@example.com", "GET", "/api/v1/attention?kind=notice", "", 200); strings.Count(got, `"message"`) != 1 || !strings.Contains(got, "rui@example.com has opened Star") {
-		t.Errorf("the owner is told %s", got)
+	if got := m.do(t, "ana@example.com", "GET", "/api/v1/attention?kind=notice", "", 200); strings.Count(got, `"message"`) != 1 || !strings.Contains(got, "rui@example.com opened Star") {
+		t.Errorf("unexpected notices for the owner: %s", got)
 	}
 }
 
-// Who pastes a key into a note is warned at once and reminded, and nobody else is told where it is.
+// A user who pastes a secret key into a field gets a warning and a review item. Other users are not
+// notified.
 func TestSecrets(t *testing.T) {
 	m := newRightsSite(t)
 	dir := t.TempDir()
@@ -55,17 +56,17 @@ func TestSecrets(t *testing.T) {
 	m.told(t)
 	mine := m.do(t, "ana@example.com", "GET", "/api/v1/attention?kind=notice", "", 200)
 	if !strings.Contains(mine, "an AWS access key") || strings.Contains(mine, key) {
-		t.Errorf("the author is told %s", mine)
+		t.Errorf("unexpected notices for the author: %s", mine)
 	}
 	if others := m.do(t, "rui@example.com", "GET", "/api/v1/attention?kind=notice", "", 200); !strings.Contains(others, `{"items":[]}`) {
-		t.Errorf("others are told %s", others)
+		t.Errorf("unexpected notices for another user: %s", others)
 	}
 	must(t, m.setup.Core.Audit.Close())
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	must(t, err)
 	for _, file := range files {
 		if b, err := os.ReadFile(file); err != nil || strings.Contains(string(b), key) {
-			t.Errorf("%s: the witness has the key, or %v", file, err)
+			t.Errorf("audit file %s contains the key or is unreadable: %v", file, err)
 		}
 	}
 }

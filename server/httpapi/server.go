@@ -24,16 +24,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Limits of the server.
+// Server timeouts.
 const (
 	headerTimeout = 10 * time.Second
-	readTimeout   = 60 * time.Second // of the body; also ends a handler, so above api.MaxWait and app.CommitTimeout
+	readTimeout   = 60 * time.Second // for the body; it also cancels the handler, so it must exceed api.MaxWait and app.CommitTimeout
 	writeTimeout  = 90 * time.Second
 	idleTimeout   = 2 * time.Minute
 	stopTimeout   = 10 * time.Second
 )
 
-// A Server answers the requests of one node.
+// A Server serves the HTTP API of one node.
 type Server struct {
 	cfg     Config
 	log     *slog.Logger
@@ -74,7 +74,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
 	routes := s.routes()
-	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.pages()) {
+	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.pages(), s.demoRoutes()) {
 		if r.allow == 0 || r.audit == 0 {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}
@@ -84,14 +84,14 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	proxies(s.cfg.Proxies).unveil(r)
 	s.mux.ServeHTTP(w, r)
 }
 
-// Run serves ln until ctx ends, then lets open requests finish for a while. It
-// closes ln. A Server runs once.
+// Run serves ln until ctx is canceled, then gives open requests up to 10 seconds to finish. It closes ln.
+// Call it only once.
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	server := &http.Server{Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
 		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeader, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
@@ -116,7 +116,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 
 func (s *Server) stop() { s.stopOnce.Do(func() { close(s.stopping) }) }
 
-// wrap puts around a route what every request needs, cheapest first.
+// wrap returns the handler of a route, with the middleware that every request needs, cheapest first.
 func (s *Server) wrap(rt *route) http.Handler {
 	role := "replica"
 	if s.cfg.App.Env().Master {
@@ -154,7 +154,7 @@ func (s *Server) wrap(rt *route) http.Handler {
 	})
 }
 
-// named adds to an operation what the request names.
+// describeOperation adds the request ID, the entity and the record ID of a request to op.
 func named(op app.Operation, r *http.Request, requestID string) app.Operation {
 	op.Request, op.Entity = requestID, r.PathValue("entity")
 	if op.Entity == "" && strings.Contains(r.URL.RawQuery, "entity=") {
@@ -171,14 +171,14 @@ func named(op app.Operation, r *http.Request, requestID string) app.Operation {
 func (s *Server) serve(x *exchange) error {
 	rt, r := x.route, x.r
 	if err := s.origin.Check(r); err != nil {
-		return &crm.Error{Code: crm.CodeForbidden, Item: "Origin", Message: "a page of another site may not write here"}
+		return &crm.Error{Code: crm.CodeForbidden, Item: "Origin", Message: "cross-origin write requests are not allowed"}
 	}
 	var who caller
 	var denied error
 	if rt.allow != anyone {
 		who, denied = s.admit(rt, r, true)
 	}
-	x.call.Actor, x.owes = who.Actor, who.owes
+	x.call.Actor, x.owes, x.demo = who.Actor, who.owes, who.demo
 	if err := cmp.Or(s.loads.admit(x), denied); err != nil {
 		return err
 	}
@@ -205,7 +205,8 @@ func (s *Server) serve(x *exchange) error {
 	return s.serveClient(x)
 }
 
-// survive answers a request whose handler panicked, if it can still be answered.
+// handlePanic sends an internal error for a handler that panicked, or aborts the connection if the
+// response has already started.
 func (x *exchange) survive(p any) {
 	if p != http.ErrAbortHandler {
 		x.server.log.ErrorContext(x.ctx(), "handler panicked", slog.String("path", x.r.URL.Path), slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
@@ -214,20 +215,20 @@ func (x *exchange) survive(p any) {
 			return
 		}
 	}
-	x.begun = true              // nothing more may leave:
-	panic(http.ErrAbortHandler) // half a response must not look whole
+	x.begun = true              // send nothing more:
+	panic(http.ErrAbortHandler) // a truncated response must not look complete
 }
 
-// requestPrefix tells the requests of one start of the server from another's.
+// requestPrefix returns a random prefix that keeps request IDs unique across restarts.
 func requestPrefix(rand interface{ Read([]byte) (int, error) }) string {
 	var b [4]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		panic("httpapi: no randomness for request ids: " + err.Error())
+		panic("httpapi: cannot generate a request ID prefix: " + err.Error())
 	}
 	return hex.EncodeToString(b[:]) + "-"
 }
 
-// requestID returns the caller's id of the request if it is a plain word, else a new one.
+// requestID returns the client's request ID if it is valid, and otherwise generates one.
 func (s *Server) requestID(r *http.Request) string {
 	if id := r.Header.Get(api.HeaderRequestID); id != "" && len(id) <= 64 && !strings.ContainsFunc(id, unplain) {
 		return id
@@ -239,7 +240,7 @@ func unplain(c rune) bool {
 	return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_' || c == '.')
 }
 
-// noRoute says that a path or a method does not exist.
+// noRoute returns the error for an unknown path or an unsupported method.
 func (s *Server) noRoute(w *exchange, r *http.Request) error {
 	var allowed []string
 	probe := *r
@@ -249,8 +250,8 @@ func (s *Server) noRoute(w *exchange, r *http.Request) error {
 		}
 	}
 	if allowed == nil {
-		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "no such path; /openapi.json lists them"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "unknown path; see /openapi.json for the list of paths"}
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return &crm.Error{Code: api.CodeMethod, Item: app.Truncate(r.URL.Path), Message: "the path takes " + strings.Join(allowed, ", ") + ", not " + app.Truncate(r.Method)}
+	return &crm.Error{Code: api.CodeMethod, Item: app.Truncate(r.URL.Path), Message: "this path supports " + strings.Join(allowed, ", ") + ", not " + app.Truncate(r.Method)}
 }

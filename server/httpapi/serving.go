@@ -19,11 +19,11 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/probe"
 )
 
-// Serving is what a server does for clients now. Any goroutine may use it.
+// Serving controls which clients the server accepts. It is safe for concurrent use.
 type Serving struct {
 	own     atomic.Pointer[discovery.Node]
 	closing atomic.Bool
-	writes  atomic.Int64 // of clients, under way
+	writes  atomic.Int64 // client writes in progress
 
 	asked, refused *prometheus.CounterVec
 	roles          *prometheus.GaugeVec
@@ -35,19 +35,19 @@ func newServing(reg prometheus.Registerer) (*Serving, error) {
 		return meter.Known(meter.Counters(name, help, "role"), string(discovery.Application), string(discovery.Platform))
 	}
 	v := &Serving{
-		asked:   byRole("discovery_requests_total", "Questions for the nearest nodes that were answered."),
-		refused: byRole("discovery_refused_total", "Requests of clients that were sent elsewhere: the node is drained or restarts, or the role is off."),
+		asked:   byRole("discovery_requests_total", "Discovery requests served."),
+		refused: byRole("discovery_refused_total", "Client requests rejected because the node is drained or restarting, or the role is disabled."),
 		roles:   meter.Gauges("node_serving", "1 if the node serves clients of the role.", "role"),
-		drained: meter.Gauge("node_drained", "1 from a drain of the node until it is resumed."),
+		drained: meter.Gauge("node_drained", "1 while the node is drained."),
 	}
 	v.Follow(discovery.Node{})
 	return v, errors.Join(reg.Register(v.asked), reg.Register(v.refused), reg.Register(v.roles), reg.Register(v.drained))
 }
 
-// Serving returns the switch of the server's roles. It serves all until it is told otherwise.
+// Serving returns the controls for the server's roles. Initially, all roles are served.
 func (s *Server) Serving() *Serving { return s.serving }
 
-// Follow has the server serve what the node's record says.
+// Follow applies the roles and the drain state in the node's own record.
 func (v *Serving) Follow(own discovery.Node) {
 	v.own.Store(&own)
 	v.drained.Set(meter.Flag(own.Drain.Given()))
@@ -56,32 +56,32 @@ func (v *Serving) Follow(own discovery.Node) {
 	}
 }
 
-// Restarting says whether clients are refused because the process is about to end.
+// Restarting sets whether clients are rejected because the process is about to exit.
 func (v *Serving) Restarting(is bool) { v.closing.Store(is) }
 
-// Writes returns how many requests of clients are under way that may edit. Once clients are
-// refused and this is 0, none of them edits here any more.
+// Writes returns the number of client requests in progress that may write. Once clients are being rejected
+// and it returns 0, no client can write at this node.
 func (v *Serving) Writes() int { return int(v.writes.Load()) }
 
-// refusal returns why the actor is not served in the role. The node's operator needs no role:
-// a master that serves no clients is still administered.
+// refusal returns the reason why the actor cannot be served in the role, or nil. The node's operator needs
+// no role, so that a master that serves no clients can still be administered.
 func (v *Serving) refusal(role discovery.Role, actor string) error {
 	own := v.own.Load()
 	refuse := func(code crm.Code, why string) error {
-		return &crm.Error{Code: code, Item: fmt.Sprintf("node %d", own.Node), Message: why + "; nothing was done"}
+		return &crm.Error{Code: code, Item: fmt.Sprintf("node %d", own.Node), Message: why + "; the request was not processed"}
 	}
 	switch {
 	case own.Drain.Given():
-		return refuse(api.CodeNotServing, "it is drained")
+		return refuse(api.CodeNotServing, "this node is drained")
 	case own.Services[role].State == discovery.Off && access.Asks(actor):
-		return refuse(api.CodeNotServing, "its role "+string(role)+" is off")
+		return refuse(api.CodeNotServing, "the "+string(role)+" role is disabled on this node")
 	case v.closing.Load():
-		return refuse(api.CodeRestarting, "it restarts, and is back in a moment")
+		return refuse(api.CodeRestarting, "this node is restarting and will be back shortly")
 	}
 	return nil
 }
 
-// serveClient handles the request unless clients are to go elsewhere.
+// serveClient handles the request, unless the client must use another node.
 func (s *Server) serveClient(x *exchange) error {
 	rt, r := x.route, x.r
 	if rt.allow == admins && !rt.has(editsCustomers) || rt.allow == signingIn || rt.has(whileLocked|whileDrained) {
@@ -97,7 +97,7 @@ func (s *Server) serveClient(x *exchange) error {
 	}
 	if err := s.serving.refusal(role, x.call.Actor); err != nil && !s.aboutCluster(x) {
 		s.serving.refused.WithLabelValues(string(role)).Inc()
-		x.Header().Set("Connection", "close") // a write on a connection that ends with the process has no known outcome
+		x.Header().Set("Connection", "close") // if the process exits during a write on a reused connection, the outcome is unknown
 		return err
 	}
 	if s.cfg.Prober != nil && rt.allow != admins && !rt.has(notDemand) {
@@ -106,8 +106,8 @@ func (s *Server) serveClient(x *exchange) error {
 	return rt.serve(x)
 }
 
-// aboutCluster reports whether a request is for the cluster's own records, which a drained node
-// still serves. A drained branch only reads them, so that its outbox stays empty.
+// isClusterRequest reports whether a request is for the cluster's own records, which a drained node still
+// serves. A drained branch allows only reads, so that its outbox stays empty.
 func (s *Server) aboutCluster(x *exchange) (is bool) {
 	name := x.r.PathValue("entity")
 	if name == "" || x.route.method != http.MethodGet && !s.cfg.App.Env().Master {
@@ -121,7 +121,7 @@ func (s *Server) aboutCluster(x *exchange) (is bool) {
 	return is && err == nil
 }
 
-// discover adds to the directory whether this node itself would refuse the caller.
+// discover returns the node directory, and adds whether this node would reject the caller.
 func (s *Server) discover(x *exchange, in fleet.DiscoverInput) (api.Directory, error) {
 	d, err := s.cfg.Fleet.Discover(x.ctx(), &x.call, in)
 	if err != nil {
@@ -135,7 +135,7 @@ func (s *Server) discover(x *exchange, in fleet.DiscoverInput) (api.Directory, e
 	return d, nil
 }
 
-// sendOn redirects a browser from a node that does not serve the application to one that does.
+// redirectToServingNode redirects a browser from a node that does not serve the web app to one that does.
 func (s *Server) sendOn(x *exchange) error {
 	x.call.Demand = app.Local
 	d, err := s.cfg.Fleet.Discover(x.ctx(), &x.call, fleet.DiscoverInput{Role: string(discovery.Application), Key: x.call.Address})
@@ -148,5 +148,5 @@ func (s *Server) sendOn(x *exchange) error {
 			return nil
 		}
 	}
-	return &crm.Error{Code: api.CodeNotServing, Item: "app", Message: "this node does not serve it now, and knows no other that does: ask an administrator"}
+	return &crm.Error{Code: api.CodeNotServing, Item: "app", Message: "this node is not serving the web app and knows no other node that is; ask an administrator"}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// This file has the parts of signing in that need cookies.
+// This file has the sign-in handlers that need cookies.
 
 func (x *exchange) proof(p api.Proof) identity.Proof {
-	return identity.Proof{Email: p.Email, Password: p.Password, Code: p.Code, Passkey: p.Passkey, Begun: cookie(x.r, cookieBegun)}
+	return identity.Proof{Email: p.Email, Password: p.Password, Code: p.Code, Passkey: p.Passkey, Begun: x.server.cookie(x.r, cookieBegun)}
 }
 
 func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.SessionText, error) {
@@ -28,8 +28,8 @@ func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.SessionText, err
 	return accounts.Describe(who.Session, who.Session.ID), s.entered(x, who, err)
 }
 
-// entered gives the browser its session once the sign-in is in the audit log. If err says that it
-// failed, the entry names the account.
+// completeSignIn writes the sign-in to the audit log and then sets the session cookie. If err is not nil,
+// it returns err, and the audit event names the account that failed to sign in.
 func (s *Server) entered(x *exchange, who identity.Entered, err error) error {
 	gate := s.cfg.Accounts.Gate
 	if !who.ID.IsZero() {
@@ -39,19 +39,19 @@ func (s *Server) entered(x *exchange, who identity.Entered, err error) error {
 		return err
 	}
 	if err := x.call.SignedIn(who.Email); err != nil {
-		_, _ = gate.Leave(who.Session.ID) // nobody has its secret
+		_, _ = gate.Leave(who.Session.ID) // safe to ignore: the session secret was never sent
 		return err
 	}
-	if old := cookie(x.r, cookieSession); old != "" {
+	if old := s.cookie(x.r, cookieSession); old != "" {
 		if _, before, _, err := gate.Who(x.ctx(), old, false); err == nil && before.ID != who.Session.ID {
 			if _, err := gate.Leave(before.ID); err != nil {
 				return err
 			}
 		}
 	}
-	setCookie(x, x.r, cookieSession, who.Secret)
-	if cookie(x.r, cookieBegun) != "" {
-		setCookie(x, x.r, cookieBegun, "")
+	s.setCookie(x, x.r, cookieSession, who.Secret)
+	if s.cookie(x.r, cookieBegun) != "" {
+		s.setCookie(x, x.r, cookieBegun, "")
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (s *Server) entered(x *exchange, who identity.Entered, err error) error {
 func (s *Server) beginPasskey(x *exchange, _ app.None) (*protocol.CredentialAssertion, error) {
 	options, secret, err := s.cfg.Accounts.Gate.BeginPasskey(visitorOf(x.r))
 	if err == nil {
-		setCookie(x, x.r, cookieBegun, secret)
+		s.setCookie(x, x.r, cookieBegun, secret)
 	}
 	return options, err
 }
@@ -76,7 +76,7 @@ func (s *Server) signOut(x *exchange, _ app.None) error {
 		_, err = s.cfg.Accounts.Gate.Leave(session.ID)
 	}
 	if err == nil {
-		setCookie(x, x.r, cookieSession, "")
+		s.setCookie(x, x.r, cookieSession, "")
 	}
 	return err
 }
@@ -88,12 +88,13 @@ func (s *Server) confirm(x *exchange, in api.Proof) (api.SessionText, error) {
 	}
 	who, err := s.cfg.Accounts.Gate.Confirm(x.ctx(), visitorOf(x.r), session, x.proof(in))
 	if err == nil {
-		setCookie(x, x.r, cookieSession, who.Secret)
+		s.setCookie(x, x.r, cookieSession, who.Secret)
 	}
 	return accounts.Describe(who.Session, who.Session.ID), err
 }
 
-// confirmed returns the session and the user of a caller who may change their own credentials.
+// authorizeCredentialChange checks that the caller may change their own credentials, and returns their
+// session and user ID.
 func (s *Server) confirmed(x *exchange) (auth.Session, crm.RecordID, error) {
 	session, user, err := s.cfg.Accounts.Own(&x.call)
 	if err == nil {
@@ -130,7 +131,7 @@ func (s *Server) beginCredential(x *exchange, in api.BeginCredentialRequest) (ou
 		err = app.Invalid("kind", "%q is not passkey or totp", app.Truncate(in.Kind))
 	}
 	if err == nil {
-		setCookie(x, x.r, cookieBegun, secret)
+		s.setCookie(x, x.r, cookieBegun, secret)
 	}
 	return out, err
 }
@@ -156,7 +157,7 @@ func (s *Server) addCredential(x *exchange, in api.CredentialRequest) (out api.A
 		renewed, err = gate.Settle(session, "password+"+in.Kind)
 	}
 	if err == nil && renewed.Secret != "" {
-		setCookie(x, x.r, cookieSession, renewed.Secret)
+		s.setCookie(x, x.r, cookieSession, renewed.Secret)
 	}
 	return out, err
 }

@@ -31,13 +31,13 @@ import (
 
 const words = "gravel umbrella sonata"
 
-// A door is a node where ana, who sells, and the admin rui can sign in.
+// A signInServer is a test server where the salesperson ana and the admin rui can sign in.
 type door struct {
 	*matrix
 	dir      string
-	domain   string     // of passkeys
-	log      *audit.Log // nil: there is no witness
-	ana, rui string     // ids
+	domain   string     // passkey domain
+	log      *audit.Log // nil: no audit log
+	ana, rui string     // user IDs
 }
 
 func newDoor(t *testing.T) *door {
@@ -57,7 +57,7 @@ func newDoor(t *testing.T) *door {
 	return d
 }
 
-// open gives the server a gate, as a start of the node does.
+// open restarts the server with a new authenticator, as a node does at startup.
 func (d *door) open(t *testing.T) {
 	t.Helper()
 	sessions, err := auth.LoadSessions(d.dir, 30*time.Minute, 12*time.Hour)
@@ -74,7 +74,7 @@ func (d *door) open(t *testing.T) {
 	d.restart(nil)
 }
 
-// A guest is a browser on another machine.
+// A webClient simulates a browser on another machine.
 type guest struct {
 	*door
 	address string
@@ -119,21 +119,21 @@ func TestSignIn(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
 	v.want(t, "GET", "/api/v1/account", "", 401, "auth/token_missing")
-	v.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "wrong")
-	v.want(t, "POST", "/api/v1/session", `{"email":"nobody@example.com","password":"wrong"}`, 401, "wrong")
+	v.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "incorrect")
+	v.want(t, "POST", "/api/v1/session", `{"email":"nobody@example.com","password":"wrong"}`, 401, "incorrect")
 	v.enter(t, "ana")
 	if v.cookies["__Host-session"] == "" {
 		t.Fatalf("cookies: %v", v.cookies)
 	}
 	v.want(t, "GET", "/api/v1/session", "", 200, `"way":"password"`)
 	v.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
-	v.want(t, "GET", "/api/v1/check", "", 403, "forbidden") // as her role says
+	v.want(t, "GET", "/api/v1/check", "", 403, "forbidden") // her role does not allow it
 	first := v.cookies["__Host-session"]
 	d.open(t) // a restart
 	v.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
 	v.enter(t, "ana")
 	if v.cookies["__Host-session"] == first {
-		t.Error("the session has kept its secret")
+		t.Error("the session secret was not rotated")
 	}
 	old := d.guest()
 	old.cookies["__Host-session"] = first
@@ -147,7 +147,7 @@ func TestSignIn(t *testing.T) {
 	v.want(t, "GET", "/api/v1/session", "", 401, "")
 }
 
-// What admins do asks for a fresh proof, and a proof gives the session another secret.
+// Admin actions require a recent sign-in, and reauthenticating rotates the session secret.
 func TestSignIn_StepUp(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
@@ -157,16 +157,16 @@ func TestSignIn_StepUp(t *testing.T) {
 	d.pass(app.RecentLogin)
 	v.want(t, "POST", reset, "", 403, "step_up_required")
 	before := v.cookies["__Host-session"]
-	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"wrong"}`, 401, "wrong")
+	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"wrong"}`, 401, "incorrect")
 	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+words+`"}`, 200, `"confirmed"`)
 	if v.cookies["__Host-session"] == before {
-		t.Error("the session has kept its secret")
+		t.Error("the session secret was not rotated")
 	}
 	v.want(t, "POST", reset, "", 204, "")
 }
 
-// What is private is given away and destroyed only by people who have just proved who they are, also
-// if they work with a token; programs and the operator cannot.
+// Disclosing or erasing personal data requires a recent sign-in, even for a user with an API token.
+// Service accounts and the operator are exempt.
 func TestSignIn_StepUpForPeople(t *testing.T) {
 	d := newDoor(t)
 	made := d.do(t, "system", "POST", "/api/v1/contact", `{"last_name":"Rocha"}`, 201)
@@ -207,8 +207,8 @@ func TestSignIn_StepUpForPeople(t *testing.T) {
 	}
 }
 
-// Whose role demands two proofs is served nothing before he has set up the second, and nothing for his
-// password alone from then on. Who was signed in already works on.
+// If a role requires MFA, a new session has no access until the user has set up a second factor, and a
+// password alone is never enough. Existing sessions keep working.
 func TestSignIn_TwoProofs(t *testing.T) {
 	d := newDoor(t)
 	before, v := d.guest(), d.guest()
@@ -219,38 +219,38 @@ func TestSignIn_TwoProofs(t *testing.T) {
 	d.pass(time.Second)
 	v.enter(t, "ana")
 	v.want(t, "GET", "/api/v1/account", "", 403, "second_proof_required")
-	v.want(t, "GET", "/api/v1/sessions", "", 403, "add a passkey or a telephone")
+	v.want(t, "GET", "/api/v1/sessions", "", 403, "add a passkey or an authenticator app")
 	v.want(t, "GET", "/api/v1/session", "", 200, `"owes":"set_up"`)
 	d.pass(time.Second)
 	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("sales", "*").String(), `{"read":"all","two_proofs":true}`, 200)
-	v.want(t, "GET", "/api/v1/account", "", 403, "second_proof_required") // another change lets nobody in
+	v.want(t, "GET", "/api/v1/account", "", 403, "second_proof_required") // editing the permission again does not lift the requirement
 	var made api.PicturedTOTP
 	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &made))
 	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(made.Secret).Code(d.clock())+`"}`, 201, "recovery_codes")
 	v.want(t, "GET", "/api/v1/account", "", 200, "")
 	v.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
-	v.want(t, "GET", "/api/v1/account", "", 200, "") // a new password takes nothing back
+	v.want(t, "GET", "/api/v1/account", "", 200, "") // changing the password keeps the MFA status
 
 	other := d.guest()
 	other.enter(t, "rui") // has another role
 	other.want(t, "GET", "/api/v1/account", "", 200, "")
 
-	// Nor is a password alone the fresh proof for who works with a token.
+	// A session with pending MFA does not count as a recent sign-in for the user's API token.
 	const private = "/api/v1/export?entity=contact&reveal=true"
 	if _, answer := d.ask("rui@example.com", "GET", private, ""); strings.Contains(answer, "step_up_required") {
-		t.Errorf("beside a session that owes nothing: %s", answer)
+		t.Errorf("token with a fully authenticated session: %s", answer)
 	}
 	other.want(t, "DELETE", "/api/v1/session", "", 204, "")
 	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("admin", "*").String(), `{"two_proofs":true}`, 200)
 	d.pass(time.Second)
 	other.enter(t, "rui")
 	if _, answer := d.ask("rui@example.com", "GET", private, ""); !strings.Contains(answer, "step_up_required") {
-		t.Errorf("beside a session that owes a second proof: %s", answer)
+		t.Errorf("token with a session that has pending MFA: %s", answer)
 	}
 }
 
-// A new password and a sign-out void what was there before, tokens too; only the browser in which
-// the password was changed stays signed in.
+// A password change or a global sign-out revokes earlier sessions and tokens. Only the browser that
+// changed the password stays signed in.
 func TestSignIn_Everywhere(t *testing.T) {
 	d := newDoor(t)
 	here, there := d.guest(), d.guest()
@@ -261,13 +261,14 @@ func TestSignIn_Everywhere(t *testing.T) {
 	here.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
 	here.want(t, "GET", "/api/v1/session", "", 200, "")
 	there.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
-	there.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`"}`, 401, "wrong")
+	there.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`"}`, 401, "incorrect")
 	d.pass(time.Minute)
-	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"signed_out":"2027-01-01T00:00:00Z"}`, 200) // as another node may
+	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"signed_out":"2027-01-01T00:00:00Z"}`, 200) // as if signed out at another node
 	here.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
 }
 
-// A telephone is asked for from then on, each of its codes lets in once, and so does each recovery code.
+// Once an authenticator app is added, sign-in requires a code. Each code and each recovery code works
+// once.
 func TestSignIn_Telephone(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
@@ -275,7 +276,7 @@ func TestSignIn_Telephone(t *testing.T) {
 	var made api.PicturedTOTP
 	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "data:image/png")), &made))
 	code := auth.TOTP(made.Secret).Code(d.clock())
-	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, 400, "newest")
+	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, 400, "current code")
 	var out struct {
 		Codes []string `json:"recovery_codes"`
 	}
@@ -288,13 +289,13 @@ func TestSignIn_Telephone(t *testing.T) {
 		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`","code":"`+code+`"}`, status, text)
 	}
 	enter("", 401, "second_factor_required")
-	enter(code, 401, "wrong") // it was used to add the telephone
+	enter(code, 401, "incorrect") // the code was already used to add the app
 	d.pass(time.Minute)
 	code = auth.TOTP(made.Secret).Code(d.clock())
 	enter(code, 201, "password+code")
-	enter(code, 401, "wrong")
+	enter(code, 401, "incorrect")
 	enter(out.Codes[3], 201, "password+code")
-	enter(out.Codes[3], 401, "wrong")
+	enter(out.Codes[3], 401, "incorrect")
 	d.pass(time.Minute)
 	enter(strings.ToLower(out.Codes[4]), 201, "password+code")
 }
@@ -318,12 +319,13 @@ func TestSignIn_Invitation(t *testing.T) {
 	accept(secret, 201, "ana@example.com")
 	accept(secret, 401, "used")
 	late := invite(`{"afresh":true}`)
-	d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 401, "wrong")
+	d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 401, "incorrect")
 	d.pass(identity.InvitationFor)
 	accept(late, 401, "used")
 }
 
-// A stranger who guesses waits longer and longer; the user at his own desk does not.
+// Password guessing is throttled with increasing delays, but the user can still sign in from a known
+// address.
 func TestSignIn_Guesses(t *testing.T) {
 	d := newDoor(t)
 	d.guest().enter(t, "ana")
@@ -340,7 +342,7 @@ func TestSignIn_Guesses(t *testing.T) {
 		}
 	}
 	if let != 5 {
-		t.Errorf("%d guesses from 40 addresses were looked at, want 5", let)
+		t.Errorf("%d guesses from 40 addresses were checked, want 5", let)
 	}
 	d.guest().enter(t, "ana")
 	d.pass(15 * time.Second)
@@ -349,8 +351,7 @@ func TestSignIn_Guesses(t *testing.T) {
 	}
 }
 
-// Nobody is shown a credential, whatever his role, by any way; nor can anybody write one but by
-// proving who he is.
+// No role can read credentials through any route, or write them through the record API.
 func TestCredentials_Hidden(t *testing.T) {
 	d := newDoor(t)
 	var secrets []string
@@ -365,12 +366,12 @@ func TestCredentials_Hidden(t *testing.T) {
 	if len(secrets) != 4 {
 		t.Fatalf("credentials: %q", secrets)
 	}
-	for user, allowed := range map[string]bool{d.ana: true, d.rui: false} { // as a branch may send it
+	for user, allowed := range map[string]bool{d.ana: true, d.rui: false} { // as if pushed by a branch
 		receipt, err := d.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(noon, rand.Reader),
 			Cells: []crm.Input{{Field: crm.CredentialUser, Value: crm.TextValue(user)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("recovery")}}}}})
 		must(t, err)
 		if receipt.Outcome.Stands() != allowed {
-			t.Errorf("ana makes a credential of %s: %v", user, receipt.Outcome)
+			t.Errorf("ana creates a credential for %s: %v", user, receipt.Outcome)
 		}
 	}
 	for _, actor := range []string{"system", "rui@example.com", "ana@example.com"} {
@@ -380,7 +381,7 @@ func TestCredentials_Hidden(t *testing.T) {
 				t.Errorf("%s: GET %s: %d %s", actor, path, status, body)
 			}
 		}
-		d.do(t, "system", "POST", "/api/v1/user/"+d.ana+"/password", `{"password":"`+words+`"}`, 204) // the one before is in the bin
+		d.do(t, "system", "POST", "/api/v1/user/"+d.ana+"/password", `{"password":"`+words+`"}`, 204) // moves the previous password to the recycle bin
 		for _, path := range []string{"/api/v1/search?q=argon2id", "/api/v1/bin", "/api/v1/attention?status=all", "/api/v1/schema", "/openapi.json", "/api/v1/user/" + d.ana + "/history"} {
 			_, body := d.matrix.ask(actor, "GET", path, "")
 			for _, mark := range append(secrets, "argon2id", "credential.") {
@@ -397,7 +398,7 @@ func TestCredentials_Hidden(t *testing.T) {
 	}
 }
 
-// A branch that is cut off lets its people in, and changes their passwords.
+// Users can sign in and change their passwords at an offline branch.
 func TestSignIn_CutOff(t *testing.T) {
 	d := newDoor(t)
 	d.hold()
@@ -406,7 +407,7 @@ func TestSignIn_CutOff(t *testing.T) {
 	v.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
 	enter := func() {
 		t.Helper()
-		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`"}`, 401, "wrong")
+		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`"}`, 401, "incorrect")
 		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 		v.want(t, "GET", "/api/v1/session", "", 200, "ana")
 	}
@@ -414,12 +415,11 @@ func TestSignIn_CutOff(t *testing.T) {
 	d.settle()
 	enter()
 	if status, body := d.matrix.ask("system", "GET", "/api/v1/attention?status=all", ""); status != 200 || strings.Contains(body, "credential") {
-		t.Errorf("the attention list tells of it: %s", body)
+		t.Errorf("the review queue mentions a credential: %s", body)
 	}
 }
 
-// It is on record who came in and went, whose password was guessed at from where, and what was
-// changed.
+// The audit log records sign-ins, sign-outs, failed attempts with their address, and credential changes.
 func TestSignIn_Witness(t *testing.T) {
 	d := newDoor(t)
 	dir := t.TempDir()
@@ -447,7 +447,7 @@ func TestSignIn_Witness(t *testing.T) {
 	}
 }
 
-// Whatever comes in is refused without a fault of the node, and lets nobody in.
+// Malformed input causes no internal error and never creates a session.
 func TestSignIn_BadInput(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
@@ -478,16 +478,16 @@ func TestSignIn_BadInput(t *testing.T) {
 	r.Header.Set("Sec-Fetch-Site", "cross-site")
 	w := httptest.NewRecorder()
 	if d.server.ServeHTTP(w, r); w.Code != 403 {
-		t.Errorf("a page of another site signs somebody in: %d", w.Code)
+		t.Errorf("cross-origin sign-in: got %d, want 403", w.Code)
 	}
 	for path, want := range map[string]string{"": "/signin/account", "/api/v1/account": "/api/v1/account", "//evil.example": "/signin/account", "https://evil.example": "/signin/account", `/\evil.example`: "/signin/account", "javascript:alert(1)": "/signin/account", "/a\tb": "/signin/account"} {
 		if got := next(path); got != want {
-			t.Errorf("next %q leads to %q", path, got)
+			t.Errorf("next=%q redirects to %q", path, got)
 		}
 	}
 }
 
-// What says who may do what asks for a fresh proof too, by whichever way it is changed.
+// Changing roles or permissions requires a recent sign-in on every route.
 func TestSignIn_StepUpOfRights(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
@@ -516,7 +516,8 @@ func TestSignIn_StepUpOfRights(t *testing.T) {
 	v.want(t, "POST", "/api/v1/undo", `{}`, 403, "step_up_required")
 }
 
-// Whoever had a session of hers when she changed her password does not get it back.
+// A session that was revoked by a password change cannot be restored by undoing or editing the sign-out
+// time.
 func TestSignIn_NotTakenBack(t *testing.T) {
 	d := newDoor(t)
 	here, thief := d.guest(), d.guest()
@@ -532,7 +533,7 @@ func TestSignIn_NotTakenBack(t *testing.T) {
 	thief.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
 }
 
-// Who has an account of his own cannot guess at those of others for longer because of it.
+// Signing in to one's own account does not reset the limit on guesses at other accounts.
 func TestSignIn_Spray(t *testing.T) {
 	d := newDoor(t)
 	looked := 0
@@ -546,11 +547,11 @@ func TestSignIn_Spray(t *testing.T) {
 		}
 	}
 	if looked != 30 {
-		t.Errorf("%d guesses from one address were looked at, want 30", looked)
+		t.Errorf("%d guesses from one address were checked, want 30", looked)
 	}
 }
 
-// Two who have the same recovery code, as who was lured to a false page, do not both get in.
+// If a recovery code is used concurrently, as after phishing, only one sign-in succeeds.
 func TestSignIn_RecoveryRace(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()
@@ -572,18 +573,18 @@ func TestSignIn_RecoveryRace(t *testing.T) {
 	}
 	all.Wait()
 	if in.Load() != 1 {
-		t.Errorf("the code has let in %d", in.Load())
+		t.Errorf("got %d sign-ins with one recovery code, want 1", in.Load())
 	}
 }
 
-// A shut node takes no edits, as a branch whose lease is over.
+// A readOnlyNode rejects edits, like a branch whose lease has expired.
 type shut struct{ *desk }
 
 func (shut) Commit(context.Context, crm.Request) (crm.Receipt, error) {
-	return crm.Receipt{}, &crm.Error{Code: crm.CodeLeaseOver, Message: "no news"}
+	return crm.Receipt{}, &crm.Error{Code: crm.CodeLeaseOver, Message: "lease expired"}
 }
 
-// A password whose hash is of an older release lets in also where the hash cannot be renewed.
+// A password with outdated hash parameters works even if the node cannot save a new hash.
 func TestSignIn_ReadOnly(t *testing.T) {
 	d := newDoor(t)
 	salt := []byte("0123456789abcdef")
@@ -597,7 +598,7 @@ func TestSignIn_ReadOnly(t *testing.T) {
 	d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 }
 
-// A page that listens to changes does not keep signed in who has left his desk.
+// An open change stream does not keep an idle session alive.
 func TestSignIn_Listening(t *testing.T) {
 	d := newDoor(t)
 	v := d.guest()

@@ -9,20 +9,21 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// A token is judged by what it names, not by how high its numbers are.
+// A record version covers only the timeline and the node that it names, regardless of how high its numbers
+// are.
 func TestToken_VouchesForWhatItNames(t *testing.T) {
 	for name, c := range map[string]struct {
 		token   string // REV and SEQ stand for those of the current values
 		outcome string
 	}{
-		"of this timeline":       {"10-REV", "accepted"},
-		"of the one before":      {"z-REV", "merged"},
-		"of an unknown one":      {"11-REV", "merged"},
-		"of a node's own edits":  {"10-1-3.SEQ", "accepted"},
-		"of another node's":      {"10-1-9.SEQ", "merged"},
-		"of its own, before":     {"z-1-3.SEQ", "accepted"},
-		"of its own, elsewhere":  {"11-1-3.SEQ", "merged"},
-		"of this one, and of it": {"10-REV-9.SEQ", "accepted"},
+		"current timeline":                         {"10-REV", "accepted"},
+		"previous timeline":                        {"z-REV", "merged"},
+		"unknown timeline":                         {"11-REV", "merged"},
+		"own edit":                                 {"10-1-3.SEQ", "accepted"},
+		"another node's edit":                      {"10-1-9.SEQ", "merged"},
+		"own edit, previous timeline":              {"z-1-3.SEQ", "accepted"},
+		"own edit, unknown timeline":               {"11-1-3.SEQ", "merged"},
+		"current revision and another node's edit": {"10-REV-9.SEQ", "accepted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, nil)
@@ -39,8 +40,7 @@ func TestToken_VouchesForWhatItNames(t *testing.T) {
 	}
 }
 
-// What the description of the API says of a token is so, and the ETag is the
-// token of the body.
+// Record versions match the pattern in the OpenAPI document, and the ETag equals the version in the body.
 func TestToken_IsDescribed(t *testing.T) {
 	s := newSite(t, nil)
 	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
@@ -50,7 +50,7 @@ func TestToken_IsDescribed(t *testing.T) {
 	_, doc := s.send(t, scenario{method: "GET", path: "/openapi.json"})
 	found := regexp.MustCompile(`"pattern":"(\^\[0-9a-z\][^"]*)"`).FindStringSubmatch(doc)
 	if found == nil {
-		t.Fatal("no pattern of a token is described")
+		t.Fatal("the document has no pattern for record versions")
 	}
 	pattern := regexp.MustCompile(strings.ReplaceAll(found[1], `\\`, `\`))
 	for _, token := range []string{made.Item.Token, edited.Item.Token} {
@@ -59,7 +59,7 @@ func TestToken_IsDescribed(t *testing.T) {
 		}
 	}
 	if pattern.MatchString("1204.7") {
-		t.Errorf("a token of an earlier release matches %s", pattern)
+		t.Errorf("a malformed version matches %s", pattern)
 	}
 	if seqOf(t, edited.Item.Token) != edited.Seq || !strings.HasPrefix(edited.Item.Token, made.Item.Token+"-3.") {
 		t.Errorf("a pending edit %d of node 3 on %s gives %s", edited.Seq, made.Item.Token, edited.Item.Token)

@@ -10,10 +10,11 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// slowRequest is how long a request may take before it is traced though it is not sampled.
+// slowRequest is the duration above which a request is traced even if it was not sampled.
 const slowRequest = time.Second
 
-// beginSpan returns the request with its span. Probes, scrapes and the files of the app have none.
+// beginSpan starts a span and returns the request with it. Probes, scrapes and static files are not
+// traced.
 func (s *Server) beginSpan(rt *route, r *http.Request) (*http.Request, *tracing.Request) {
 	if s.cfg.Tracer == nil || !strings.HasPrefix(rt.path, "/api/") {
 		return r, nil
@@ -22,15 +23,15 @@ func (s *Server) beginSpan(rt *route, r *http.Request) (*http.Request, *tracing.
 	return r.WithContext(ctx), span
 }
 
-// nameSpan tells the client the trace of its request, where a browser's developer tools and
-// OpenTelemetry's instrumentation of pages look for it.
+// setTraceHeader sends the trace context in the Server-Timing header, where browser developer tools and
+// OpenTelemetry's browser instrumentation look for it.
 func (x *exchange) nameSpan() {
 	if x.span != nil {
 		x.Header().Add("Server-Timing", `traceparent;desc="`+x.span.Traceparent()+`"`)
 	}
 }
 
-// endSpan returns the id of the request's trace, "" if there will be none.
+// endSpan ends the request's span. It returns the trace ID, or "" if the trace is not recorded.
 func (s *Server) endSpan(x *exchange, took time.Duration) string {
 	rt, r := x.route, x.r
 	if x.span == nil {
@@ -40,7 +41,7 @@ func (s *Server) endSpan(x *exchange, took time.Duration) string {
 	attrs := []slog.Attr{slog.String("http.request.method", rt.method), slog.String("http.route", rt.under+rt.path),
 		slog.Int("http.response.status_code", x.status), slog.String("request_id", x.Header().Get(api.HeaderRequestID))}
 	if slow {
-		s.log.LogAttrs(r.Context(), slog.LevelInfo, "a request was slow", append(attrs, slog.Duration("took", took))...)
+		s.log.LogAttrs(r.Context(), slog.LevelInfo, "slow request", append(attrs, slog.Duration("took", took))...)
 	}
 	return x.span.End(slow, x.status >= http.StatusInternalServerError, attrs...)
 }

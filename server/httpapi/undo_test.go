@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// wantText fails if a record's fields, joined by blanks, are not the text.
+// wantText fails the test unless the record's fields, joined by spaces, equal text.
 func (s *site) wantText(t *testing.T, entity, id, text string, fields ...string) {
 	t.Helper()
 	it, _, err := s.client.Get(t.Context(), entity, id, client.Asked{})
@@ -47,22 +47,21 @@ func TestUndo_ByReceiptAndTheLastOne(t *testing.T) {
 	must(t, err)
 	s.wantText(t, "account", id, "Acme 114 old", "name", "phone", "tags")
 	if fmt.Sprint(dry.Back, dry.Left) != fmt.Sprint(done.Back, done.Left) || len(dry.Edits) != 0 || len(done.Edits) != 1 {
-		t.Errorf("a dry run says %+v, and the undo %+v", dry, done)
+		t.Errorf("dry run %+v differs from undo %+v", dry, done)
 	}
 	if len(done.Left) != 1 || done.Left[0].Field != "phone" || done.Left[0].By != "far" || done.By != "ana" {
-		t.Errorf("the undo tells %+v", done)
+		t.Errorf("unexpected undo result: %+v", done)
 	}
 
-	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0) // of the undo
+	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0) // undoes the undo
 	must(t, err)
 	s.wantText(t, "account", id, "Acme Lda 114 old;vip", "name", "phone", "tags")
 	if _, err := s.client.Undo(t.Context(), api.UndoText{Node: 77, Seq: 1}, 0); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("an edit of a node that there is not: %v", err)
+		t.Errorf("edit of an unknown node: %v", err)
 	}
 }
 
-// TestUndo_MadeAndDeleted: what was made goes, and what was deleted comes back with all
-// that it had.
+// Undoing a create deletes the record. Undoing a delete restores the record and its children.
 func TestUndo_MadeAndDeleted(t *testing.T) {
 	s := newSite(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -75,7 +74,7 @@ func TestUndo_MadeAndDeleted(t *testing.T) {
 	bin, err := s.client.Bin(t.Context(), client.BinQuery{})
 	must(t, err)
 	if len(bin.Items) != 1 || bin.Items[0].ID != order || bin.Items[0].With != 1 || bin.Items[0].DeletedBy != "ana" {
-		t.Errorf("the bin holds %+v", bin.Items)
+		t.Errorf("unexpected recycle bin: %+v", bin.Items)
 	}
 	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 	must(t, err)
@@ -86,11 +85,11 @@ func TestUndo_MadeAndDeleted(t *testing.T) {
 	_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 	must(t, err)
 	if _, _, err := s.client.Get(t.Context(), "account", mistake, client.Asked{}); crm.CodeOf(err) != crm.CodeDeleted {
-		t.Errorf("what was made by mistake: %v", err)
+		t.Errorf("after undoing a create: got %v, want deleted", err)
 	}
 }
 
-// TestUndo_AMerge parts what was merged.
+// Undoing a merge restores both records and their links.
 func TestUndo_AMerge(t *testing.T) {
 	s := newSite(t, nil)
 	kept := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -106,8 +105,7 @@ func TestUndo_AMerge(t *testing.T) {
 	s.wantText(t, "contact", person, gone, "account")
 }
 
-// TestUndo_Merge parts two records that were merged, and merges them again: a counter is
-// what it was, and nobody is deleted.
+// Undoing and redoing a merge preserves counters and deletes neither record.
 func TestUndo_Merge(t *testing.T) {
 	s := newSite(t, nil)
 	gone := s.mustCreate(t, "contact", api.Fields{"last_name": "Gone", "points": 5, "tags": []string{"a"}}).Item.ID
@@ -117,14 +115,14 @@ func TestUndo_Merge(t *testing.T) {
 	bin, err := s.client.Bin(t.Context(), client.BinQuery{})
 	must(t, err)
 	if len(bin.Items) != 1 || bin.Items[0].Title != "Gone" || bin.Items[0].MergedInto != kept {
-		t.Errorf("the bin shows the one that was merged as %+v", bin.Items)
+		t.Errorf("the recycle bin shows the merged record as %+v", bin.Items)
 	}
 	for range 2 {
 		s.wantText(t, "contact", kept, "8 a;b", "points", "tags")
 		past, err := s.client.History(t.Context(), "contact", kept)
 		must(t, err)
 		if !slices.ContainsFunc(past.Items, func(s api.Step) bool { return s.Kind == "merged" && string(s.To) == `"Gone"` }) {
-			t.Errorf("the history does not tell of the merge: %+v", past.Items)
+			t.Errorf("the history does not include the merge: %+v", past.Items)
 		}
 		_, err = s.client.Undo(t.Context(), api.UndoText{}, 0)
 		must(t, err)
@@ -138,8 +136,7 @@ func TestUndo_Merge(t *testing.T) {
 	}
 }
 
-// TestUndo_AfterAMerge: what a merge brings along names those who once entered it, and is
-// not their last edit.
+// Values copied by a merge keep their original authors, but do not count as those authors' last edit.
 func TestUndo_AfterAMerge(t *testing.T) {
 	s := newSite(t, nil)
 	gone := s.mustCreate(t, "account", api.Fields{"name": "Gone", "phone": "112"}).Item.ID
@@ -159,7 +156,7 @@ func TestUndo_AfterAMerge(t *testing.T) {
 		done, err := s.client.Undo(t.Context(), which, 0)
 		must(t, err)
 		if done.Seq != last.Seq || len(done.Back) != 1 || done.Back[0].Record != other {
-			t.Errorf("%+v would take back %+v, want edit %d", which, done, last.Seq)
+			t.Errorf("%+v would undo %+v, want edit %d", which, done, last.Seq)
 		}
 	}
 	s.hold()
@@ -168,11 +165,12 @@ func TestUndo_AfterAMerge(t *testing.T) {
 	last, err = s.client.Patch(t.Context(), "account", kept, "", api.Fields{"name": "Keeper"}, 0)
 	must(t, err)
 	if done, err := s.client.Undo(t.Context(), api.UndoText{DryRun: true}, 0); err != nil || done.Seq != last.Seq {
-		t.Errorf("behind a merge that waits %+v, %v would be taken back, want edit %d", done, err, last.Seq)
+		t.Errorf("after a pending merge: got %+v, %v, want edit %d", done, err, last.Seq)
 	}
 }
 
-// TestUndo_OfAConversion: a converted lead cannot be new again, so its customer stays too.
+// A lead conversion cannot be undone, because a converted lead cannot return to "new". The account is kept
+// too.
 func TestUndo_OfAConversion(t *testing.T) {
 	s := newSite(t, nil)
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Sousa", "company": "Sousa Lda"}).Item.ID
@@ -187,8 +185,8 @@ func TestUndo_OfAConversion(t *testing.T) {
 	s.wantText(t, "account", it.Text("converted_account"), "Sousa Lda", "name")
 }
 
-// TestUndo_BesideTheCluster: who has made a rule last does not want the edit before it
-// taken back, but may name it, also behind what masters write by themselves.
+// If a user's last edit changed a rule, undo fails instead of reverting the edit before it. That earlier
+// edit can still be undone by its ID, even after the masters' own writes.
 func TestUndo_BesideTheCluster(t *testing.T) {
 	s := newSite(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"})

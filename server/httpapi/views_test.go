@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestViews: a view is judged when it is saved, as a list is, and is then a list.
+// A view is validated like a list query when it is saved, and can then be used to list records.
 func TestViews(t *testing.T) {
 	s := newSite(t, nil)
 	for _, row := range [][3]string{{"Acme", "Mining", "100"}, {"Bolt", "Banking", "30"}, {"Coal", "Mining", "900"}, {"Dust", "Banking", "70"}} {
@@ -44,7 +44,7 @@ func TestViews(t *testing.T) {
 		for _, it := range page.Items {
 			out = append(out, it.Text("name"))
 			if it.Text("description") != "" {
-				t.Error("a column is shown that the view has not")
+				t.Error("got a column that is not in the view")
 			}
 		}
 		return fmt.Sprint(out)
@@ -56,7 +56,7 @@ func TestViews(t *testing.T) {
 		t.Errorf("narrowed, the view lists %s", got)
 	}
 	if _, _, err := s.client.Page(t.Context(), "account", client.Query{View: "larg"}); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("a view that there is not: %v", err)
+		t.Errorf("unknown view: %v", err)
 	}
 
 	view.Sort = "name"
@@ -65,10 +65,10 @@ func TestViews(t *testing.T) {
 	views, err := s.client.Views(t.Context(), "account")
 	must(t, err)
 	if len(views) != 1 || views[0].Sort != "name" || views[0].By != "ana" {
-		t.Errorf("after it was saved again there are %+v", views)
+		t.Errorf("after saving again: got views %+v", views)
 	}
 	if _, err := s.client.Patch(t.Context(), "saved_view", views[0].ID, "", api.Fields{"filter": "number_of_employees > many"}, 0); crm.CodeOf(err) != crm.CodeUnknownField {
-		t.Errorf("a view that is broken by hand: %v", err)
+		t.Errorf("patching a view with an invalid filter: %v", err)
 	}
 
 	s.viewOfAnother(t, "Private", false)
@@ -76,11 +76,11 @@ func TestViews(t *testing.T) {
 	views, err = s.client.Views(t.Context(), "")
 	must(t, err)
 	if len(views) != 2 || views[0].Name != "Common" {
-		t.Errorf("of the views of others ana sees %+v", views)
+		t.Errorf("got views %+v, want ana's own and the shared one", views)
 	}
 }
 
-// viewOfAnother saves a view as somebody else does at this node.
+// saveViewAsOtherUser saves a view as another user at this node.
 func (s *site) viewOfAnother(t *testing.T, name string, shared bool) {
 	t.Helper()
 	_, err := records.SaveView(t.Context(), &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Demand: app.Local}, api.View{Name: name, Entity: "account", Shared: shared})
@@ -105,7 +105,7 @@ func TestFavouritesAndTags(t *testing.T) {
 		return out
 	}
 	if got := titles(); !slices.Equal(got, []string{"account Acme"}) {
-		t.Errorf("favourites: %q", got)
+		t.Errorf("favorites: %q", got)
 	}
 	_, err := s.client.RemoveFavourite(t.Context(), acme, 0)
 	must(t, err)
@@ -115,7 +115,7 @@ func TestFavouritesAndTags(t *testing.T) {
 	_, err = s.client.AddFavourite(t.Context(), "account", acme, 0)
 	must(t, err)
 	if len(titles()) != 1 {
-		t.Error("a favourite does not come back")
+		t.Error("a removed favorite cannot be added again")
 	}
 	double := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda"}).Item.ID
 	_, err = s.client.AddFavourite(t.Context(), "account", double, 0)
@@ -123,12 +123,12 @@ func TestFavouritesAndTags(t *testing.T) {
 	_, err = s.client.Merge(t.Context(), "account", acme, double, nil, 0)
 	must(t, err)
 	if got := titles(); !slices.Equal(got, []string{"account Acme Lda"}) {
-		t.Errorf("favourites that were merged: %q", got)
+		t.Errorf("favorites after a merge: %q", got)
 	}
 	_, err = s.client.RemoveFavourite(t.Context(), double, 0)
 	must(t, err)
 	if got := titles(); len(got) > 0 {
-		t.Errorf("favourites that were merged, and removed: %q", got)
+		t.Errorf("favorites after a merge and a removal: %q", got)
 	}
 
 	tags, err := s.client.Tags(t.Context(), "account", "")
@@ -137,7 +137,7 @@ func TestFavouritesAndTags(t *testing.T) {
 		t.Errorf("tags: %v", tags)
 	}
 	if _, err := s.client.Tags(t.Context(), "account", "name"); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("a name is no set: %v", err)
+		t.Errorf("tags of a field that is not a set: %v", err)
 	}
 }
 

@@ -18,27 +18,29 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-// toApp answers GET / for who types the node's address.
+// redirectToApp handles GET / by redirecting to the web app.
 func toApp(w *exchange, r *http.Request) error {
 	http.Redirect(w, r, "/app/", http.StatusFound)
 	return nil
 }
 
-// app answers GET /app/… with a file of the browser app. The app knows its pages itself, so every
-// path that is no file's gets index.html.
+// app serves the web app's files under /app/. The app does its own routing, so a path that is not a file
+// gets index.html.
 func (s *Server) app(w *exchange, r *http.Request) error {
 	return s.file(w, r, r.PathValue("file"), "index.html")
 }
 
-// portal answers GET /portal/… with the page for customers. Its scripts are below /app/, beside those of the app.
+// portal serves the customer portal's page under /portal/. Its scripts are under /app/, with those of the
+// web app.
 func (s *Server) portal(w *exchange, r *http.Request) error {
 	if strings.HasPrefix(r.PathValue("page"), "api/") {
-		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "the portal's API has no such path"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "unknown path in the portal API"}
 	}
 	return s.file(w, r, "", "portal.html")
 }
 
-// file answers with a file of the browser app, or with the page where there is none of that name.
+// serveFile sends the named file of the web app. If the name has no extension and no such file exists, it
+// sends page instead.
 func (s *Server) file(w *exchange, r *http.Request, name, page string) error {
 	b, err := fs.ReadFile(s.cfg.Web, name)
 	if err != nil && filepath.Ext(name) == "" {
@@ -49,13 +51,13 @@ func (s *Server) file(w *exchange, r *http.Request, name, page string) error {
 	case name == page && !own.Serves(discovery.Application):
 		return s.sendOn(w)
 	case errors.Is(err, fs.ErrNotExist) && name == page:
-		return &crm.Error{Code: crm.CodeNotFound, Item: "app", Message: "this program was built without the browser app; `make` builds both"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: "app", Message: "this binary was built without the web app; run `make` to build both"}
 	case err != nil:
-		return &crm.Error{Code: crm.CodeNotFound, Item: r.URL.Path, Message: "the browser app has no such file; load the page anew"}
+		return &crm.Error{Code: crm.CodeNotFound, Item: r.URL.Path, Message: "file not found in the web app; reload the page"}
 	}
 	kept := "no-cache"
 	if strings.HasPrefix(name, "assets/") {
-		kept = "public, max-age=31536000, immutable" // their names say what is in them
+		kept = "public, max-age=31536000, immutable" // asset names contain a content hash
 	}
 	if filepath.Ext(name) == ".html" {
 		b = admitStyles(w.Header(), b, s.cfg.App.Env().Rand)
@@ -73,17 +75,19 @@ func (s *Server) file(w *exchange, r *http.Request, name, page string) error {
 	return nil
 }
 
-// takesBrotli: browsers take it from their own machine and over TLS. They weigh it with nothing.
+// acceptsBrotli reports whether the client accepts Brotli. Browsers offer it over TLS and to localhost,
+// always without a q-value.
 func takesBrotli(h http.Header) bool {
 	return slices.ContainsFunc(strings.Split(h.Get("Accept-Encoding"), ","), func(coding string) bool { return strings.TrimSpace(coding) == "br" })
 }
 
-// admitStyles lets the app make style sheets, which its components do: those that bear the word that is
-// drawn for this answer. Its one policy of Trusted Types takes no text that could be markup.
+// addStyleNonce puts a fresh nonce into the page and its Content-Security-Policy, so that the app's
+// components can create style sheets. It also allows the app's only Trusted Types policy, which rejects
+// any text that could be markup.
 func admitStyles(h http.Header, page []byte, rand io.Reader) []byte {
 	var b [16]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		panic("httpapi: no randomness: " + err.Error())
+		panic("httpapi: cannot generate a nonce: " + err.Error())
 	}
 	nonce := base64.RawURLEncoding.EncodeToString(b[:])
 	policy := strings.NewReplacer("style-src 'self'", "style-src 'self' 'nonce-"+nonce+"'", "trusted-types 'none'", "trusted-types default").Replace(h.Get("Content-Security-Policy"))

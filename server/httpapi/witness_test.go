@@ -23,7 +23,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// openAudit opens a log with a key of its own.
+// openAudit opens an audit log with a new signing key.
 func openAudit(tb testing.TB, dir string) *audit.Log {
 	tb.Helper()
 	key, _, err := note.GenerateKey(nil, "test")
@@ -36,8 +36,8 @@ func openAudit(tb testing.TB, dir string) *audit.Log {
 	return l
 }
 
-// witnessed serves a site with a witness. read ends that and returns its entries by
-// request.
+// newAuditedServer starts a test server with an audit log. read closes the log and returns its entries by
+// request ID.
 func witnessed(t *testing.T) (s *site, read func() map[string][]audit.Entry) {
 	t.Helper()
 	dir := t.TempDir()
@@ -57,8 +57,7 @@ func witnessed(t *testing.T) (s *site, read func() map[string][]audit.Entry) {
 	}
 }
 
-// ask sends a request, and returns the status and what was answered, or the beginning of
-// a stream.
+// request sends a request and returns the status and the body, or the first line of a stream.
 func (s *site) ask(t *testing.T, method, path, id, token string) (int, string) {
 	t.Helper()
 	return s.askWith(t, method, path, "{}", id, token)
@@ -88,8 +87,8 @@ func (s *site) askWith(t *testing.T, method, path, sent, id, token string) (int,
 
 var shownID = regexp.MustCompile(`"id": ?"([0-9a-f]{8}-[0-9a-f-]{27})"`)
 
-// TestWitness_EveryRoute compares the audit log with the ids in the bytes of each response, so a use
-// case that forgets to disclose a record fails it. Every denied request is logged too.
+// This test compares the audit log with the IDs in the bytes of each response, so it fails if a use case
+// forgets to disclose a record. Every denied request must be logged too.
 func TestWitness_EveryRoute(t *testing.T) {
 	s, read := witnessed(t)
 	create := func(entity string, fields api.Fields) string { return s.mustCreate(t, entity, fields).Item.ID }
@@ -122,7 +121,7 @@ func TestWitness_EveryRoute(t *testing.T) {
 	responses := map[string]string{}
 	for i, rt := range s.server.routes() {
 		s.pass(time.Second)
-		if i%50 == 49 { // more anonymous requests in one minute would be counted together
+		if i%50 == 49 { // more anonymous requests in one minute would be aggregated
 			s.pass(time.Minute)
 		}
 		first, _, _ := strings.Cut(strings.TrimPrefix(rt.path, "/api/v1/"), "/")
@@ -142,18 +141,18 @@ func TestWitness_EveryRoute(t *testing.T) {
 	for i, rt := range s.server.routes() {
 		way, request := rt.method+" "+rt.path, strconv.Itoa(i)
 		if denied := entries["denied-"+request]; rt.allow != anyone && (len(denied) != 1 || denied[0].Outcome != "unauthorized" || denied[0].Actor != "" || denied[0].Way != way) {
-			t.Errorf("%s without a token left %+v", way, denied)
+			t.Errorf("%s without a token logged %+v", way, denied)
 		}
 		left := entries[request]
 		if rt.audit != app.AuditDenials && (len(left) == 0 || left[0].Actor != "ana" && rt.allow != anyone || left[0].Way != way || left[0].Action == "") {
-			t.Errorf("%s left %+v", way, left)
+			t.Errorf("%s logged %+v", way, left)
 		}
 		for _, m := range shownID.FindAllStringSubmatch(responses[request], -1) {
 			disclosing[rt.id] = true
 			id, err := crm.ParseRecordID(m[1])
 			must(t, err)
 			if !slices.ContainsFunc(left, func(e audit.Entry) bool { return slices.Contains(e.Records, id) }) {
-				t.Errorf("%s has shown %s, and left %+v", way, id, left)
+				t.Errorf("%s returned %s, but logged %+v", way, id, left)
 			}
 		}
 	}
@@ -161,13 +160,12 @@ func TestWitness_EveryRoute(t *testing.T) {
 		list_favourites list_attention test_rule account_overview contact_overview lead_likenesses agenda run_report list_saved_reports list_dashboards run_dashboard
 		find_person export_person erase_person list_audit list_nodes`) {
 		if !disclosing[id] {
-			t.Errorf("%s has shown no record, so it was not checked", id)
+			t.Errorf("%s returned no record, so it was not checked", id)
 		}
 	}
 }
 
-// TestWitness_EditsComeFirst: an edit is on record with its records, and if it was
-// refused, that too.
+// An edit is logged with its records before it is applied. A rejection adds a second entry.
 func TestWitness_EditsComeFirst(t *testing.T) {
 	s, read := witnessed(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -184,7 +182,7 @@ func TestWitness_EditsComeFirst(t *testing.T) {
 	}
 }
 
-// TestWitness_Gone: without a witness nothing is shown and nothing is done.
+// If the audit log is unavailable, the node serves no reads and applies no edits.
 func TestWitness_Gone(t *testing.T) {
 	s, read := witnessed(t)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
@@ -206,12 +204,11 @@ func TestWitness_Gone(t *testing.T) {
 		t.Errorf("/livez: %d", status)
 	}
 	if after := commits(); after.Mark != before.Mark {
-		t.Errorf("the node went on from %+v to %+v", before.Mark, after.Mark)
+		t.Errorf("the node advanced from %+v to %+v", before.Mark, after.Mark)
 	}
 }
 
-// TestWitness_Flood: whoever has no token cannot fill the disk, and it is still on record
-// that he tried, from where and how often.
+// Anonymous requests cannot fill the disk, but the audit log still records their address and count.
 func TestWitness_Flood(t *testing.T) {
 	s, read := witnessed(t)
 	const flood, others = 5000, 1000
@@ -238,11 +235,11 @@ func TestWitness_Flood(t *testing.T) {
 		}
 	}
 	if entries > 500 || most < flood/4 { // a minute may have ended meanwhile
-		t.Errorf("%d requests left %d entries, of which one tells of %d", flood+others, entries, most)
+		t.Errorf("%d requests logged %d entries; the largest counts %d requests", flood+others, entries, most)
 	}
 }
 
-// TestExchange_Flush: a handler that flushes before it writes sends its own status.
+// A handler that flushes before it writes sends its own status.
 func TestExchange_Flush(t *testing.T) {
 	sent := httptest.NewRecorder()
 	w := &exchange{ResponseWriter: sent}

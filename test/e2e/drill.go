@@ -18,28 +18,27 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Drill is a [Crash] run whose masters are all lost, and made anew from a backup
-// as docs/restore.md says, while the branches go on.
+// A Drill is a disaster recovery test built on [Crash]. All masters are destroyed and then restored from a
+// backup as docs/restore.md describes, while the branches keep working.
 type Drill struct {
 	*Crash
-	Backup string // file that Save makes
-	keys   string // directory of the copy of a master's identity
+	Backup string // path of the backup that Save writes
+	keys   string // directory with a copy of a master's identity files
 	steps  []step
 }
 
-// A step of a Drill took so long.
+// A step records the duration of one step of a Drill.
 type step struct {
 	name string
 	took time.Duration
 }
 
-// NewDrill returns the Drill of a running cluster, which keeps backup and keys in
-// dir.
+// NewDrill returns a Drill for a running cluster. It stores the backup and keys in dir.
 func NewDrill(c *Cluster, dir string, logf func(string, ...any)) *Drill {
 	return &Drill{Crash: NewCrash(c, logf), Backup: filepath.Join(dir, "backup.db"), keys: filepath.Join(dir, "keys")}
 }
 
-// Step does one step and remembers how long it took.
+// Step runs do and records its duration under name.
 func (d *Drill) Step(name string, do func() error) error {
 	began := time.Now()
 	err := do()
@@ -50,7 +49,7 @@ func (d *Drill) Step(name string, do func() error) error {
 	return nil
 }
 
-// Steps tells how long each step took.
+// Steps formats the duration of each step.
 func (d *Drill) Steps() string {
 	var out []string
 	for _, s := range d.steps {
@@ -59,7 +58,7 @@ func (d *Drill) Steps() string {
 	return strings.Join(out, ", ")
 }
 
-// Work has the clerks of these posts make n edits and returns when they have.
+// Work has the workers of the given targets make n edits, and waits for them to finish.
 func (d *Drill) Work(ctx context.Context, n int, posts ...*Post) error {
 	p := NewPace(1, n)
 	g, ctx := errgroup.WithContext(ctx)
@@ -73,7 +72,7 @@ func (d *Drill) Work(ctx context.Context, n int, posts ...*Post) error {
 	return g.Wait()
 }
 
-// Acked returns how many edits were acknowledged so far. No clerk may be at work.
+// Acked returns the number of edits acknowledged so far. No worker may be running.
 func (d *Drill) Acked() (n int) {
 	for _, c := range d.clerks {
 		n += c.acked
@@ -81,7 +80,7 @@ func (d *Drill) Acked() (n int) {
 	return n
 }
 
-// An Outbox says what of a node's edits is decided, as far as the node knows.
+// An Outbox is the part of a replica's status that shows which of its edits are committed.
 type Outbox struct {
 	Node     crm.NodeID
 	Timeline uint64
@@ -90,7 +89,7 @@ type Outbox struct {
 	Outbox   struct{ Entries int }
 }
 
-// OutboxAt asks a replica.
+// OutboxAt returns the outbox status of a replica.
 func (d *Drill) OutboxAt(ctx context.Context, at *Post) (o Outbox, err error) {
 	c, err := at.Client()
 	if err != nil {
@@ -99,10 +98,10 @@ func (d *Drill) OutboxAt(ctx context.Context, at *Post) (o Outbox, err error) {
 	return o, c.Status(ctx, &o)
 }
 
-// AwaitDecided waits until nothing waits in the outboxes of these posts.
+// AwaitCommitted waits until the outboxes of the given targets are empty.
 func (d *Drill) AwaitDecided(ctx context.Context, posts ...*Post) error {
 	for _, at := range posts {
-		err := Await(ctx, at.Name+" to have its edits decided", func() (bool, error) {
+		err := Await(ctx, at.Name+" to have its edits committed", func() (bool, error) {
 			o, err := d.OutboxAt(ctx, at)
 			return err == nil && o.Outbox.Entries == 0 && !o.Moving, err
 		})
@@ -113,19 +112,19 @@ func (d *Drill) AwaitDecided(ctx context.Context, posts ...*Post) error {
 	return nil
 }
 
-// identity is what docs/restore.md says to keep of a master beside the backups.
+// identity lists the files of a master that docs/restore.md says to keep with the backups.
 var identity = []string{"node.json", "ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token"}
 
-// Save backs the cluster up at a follower and keeps the first master's identity.
+// Save takes a backup at a follower and copies the first master's identity files.
 func (d *Drill) Save(ctx context.Context) error {
 	_, rest, err := d.leader(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := rest[0].run(ctx, "snapshot", at(rest[0].Process, "save", d.Backup, "--announce")...); err != nil {
+	if _, err := rest[0].run(ctx, "operator snapshot", at(rest[0].Process, "save", d.Backup, "--announce")...); err != nil {
 		return err
 	}
-	if _, err := rest[0].run(ctx, "snapshot inspect", d.Backup); err != nil {
+	if _, err := rest[0].run(ctx, "operator snapshot inspect", d.Backup); err != nil {
 		return err
 	}
 	return copyIdentity(d.Masters[0].Dir, d.keys)
@@ -143,7 +142,7 @@ func copyIdentity(from, to string) error {
 	return errors.Join(errs...)
 }
 
-// Lose kills all masters and removes their directories.
+// DestroyMasters kills all masters and deletes their data directories.
 func (d *Drill) Lose() error {
 	var errs []error
 	for _, m := range d.Masters {
@@ -152,13 +151,14 @@ func (d *Drill) Lose() error {
 	return errors.Join(errs...)
 }
 
-// Restore makes the first master anew from the backup and its identity, alone.
+// Restore restores the first master from the backup and its identity files, and starts it as the only
+// master.
 func (d *Drill) Restore(ctx context.Context) error {
 	m := d.Masters[0]
 	if err := copyIdentity(d.keys, m.Dir); err != nil {
 		return err
 	}
-	if _, err := m.run(ctx, "snapshot", append([]string{"restore", d.Backup, "--yes"}, m.args...)...); err != nil {
+	if _, err := m.run(ctx, "operator snapshot", append([]string{"restore", d.Backup, "--yes"}, m.args...)...); err != nil {
 		return err
 	}
 	d.Masters, d.Cluster.Masters = d.Masters[:1], d.Cluster.Masters[:1]
@@ -169,8 +169,7 @@ func (d *Drill) Restore(ctx context.Context) error {
 	return err
 }
 
-// Rejoin lets masters of these names join, in new directories, and waits until
-// they vote.
+// Rejoin joins new masters with the given names and waits until they are voters.
 func (d *Drill) Rejoin(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		if err := d.Cluster.join(ctx, name, "hq", "master", &d.Cluster.Masters); err != nil {
@@ -181,7 +180,7 @@ func (d *Drill) Rejoin(ctx context.Context, names ...string) error {
 	return d.Cluster.AwaitVoters(ctx, len(d.Masters))
 }
 
-// Covered returns which edits of each node the backup holds.
+// Covered returns, for each node, the sequence number of its last edit in the backup.
 func (d *Drill) Covered() (map[crm.NodeID]crm.Seq, error) {
 	db, err := store.Open(d.Backup, store.Options{ReadOnly: true})
 	if err != nil {
@@ -200,17 +199,17 @@ func (d *Drill) Covered() (map[crm.NodeID]crm.Seq, error) {
 	return out, errors.Join(err, db.Close())
 }
 
-// A Reader reads at every branch, without pause but for a tick.
+// A Reader reads continuously at every branch and checks the results.
 type Reader struct {
-	mu    sync.Mutex // protects what follows
+	mu    sync.Mutex // guards the fields below
 	reads int
-	wrong []string // reads that failed though the node was not killed, or went back in time
+	wrong []string // reads that returned older data, or that failed although the node was not killed
 }
 
-// readEvery is the time between two reads at a branch.
+// readEvery is the interval between reads at a branch.
 const readEvery = 5 * time.Millisecond
 
-// Read reads the customers of each branch's first clerk there until ctx ends.
+// Read repeatedly reads the records of each branch's first worker at that branch, until ctx is done.
 func (d *Drill) Read(ctx context.Context) *Reader {
 	r := &Reader{}
 	var wg sync.WaitGroup
@@ -253,7 +252,7 @@ func (r *Reader) readAt(ctx context.Context, c *Clerk) {
 	}
 }
 
-// judge notes what must not be: a contact only ever gains edits.
+// check records a violation if the read failed or a contact has lost edits since the previous read.
 func (r *Reader) judge(name string, seen, marks []Mark, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -269,7 +268,7 @@ func (r *Reader) judge(name string, seen, marks []Mark, err error) {
 	}
 }
 
-// Losses returns how many edits of head office the branch listed as lost.
+// CountLostEdits returns the number of head office edits that the branch recorded as lost.
 func Losses(p *Process) (n int, err error) {
 	paths, err := filepath.Glob(filepath.Join(p.Dir, "lost-*.jsonl"))
 	for _, path := range paths {
@@ -279,7 +278,7 @@ func Losses(p *Process) (n int, err error) {
 		}
 		for line := range strings.Lines(string(b)) {
 			if !json.Valid([]byte(line)) {
-				return n, fmt.Errorf("%s: %q is no JSON", path, line)
+				return n, fmt.Errorf("%s: %q is not valid JSON", path, line)
 			}
 			n++
 		}

@@ -17,15 +17,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A roamer is a program that enters an account and then changes it, again and again, at whichever
-// node discovery sends it to. It repeats nothing itself, and nodes give the ids: what the client
-// sent twice is there twice.
+// A roamingClient repeatedly creates an account and then updates it, at whichever node service discovery
+// selects. It never retries by itself and the nodes assign the IDs, so a write that the client library
+// applies twice shows up as a duplicate.
 type roamer struct {
 	name   string
 	client *client.Client
-	writes atomic.Int64 // acknowledged
+	writes atomic.Int64 // acknowledged writes
 
-	made    map[string]bool // names of the accounts that were acknowledged: whether the change was too
+	made    map[string]bool // acknowledged accounts by name; true if the update was acknowledged too
 	moves   int
 	unknown int
 	failed  []error
@@ -63,7 +63,7 @@ func (r *roamer) note(start time.Time, err error) (acknowledged bool) {
 	return err == nil
 }
 
-// audit counts what its own node lacks of its acknowledged writes, and what is there twice.
+// audit counts the acknowledged writes that are missing or duplicated at a node.
 func (r *roamer) audit(ctx context.Context, t *testing.T, at *client.Client) (lost, doubled int) {
 	t.Helper()
 	found := map[string][]string{}
@@ -80,10 +80,10 @@ func (r *roamer) audit(ctx context.Context, t *testing.T, at *client.Client) (lo
 	return lost, doubled
 }
 
-// A rollingRig is a cluster whose nodes were started by one link to the program.
+// A rollingCluster is a cluster whose nodes all run the binary through one symlink.
 type rollingRig struct {
 	*Cluster
-	nodes []*Process // node i+1 is at i
+	nodes []*Process // indexed by node ID minus 1
 	link  string
 	cli   *Process
 }
@@ -128,7 +128,7 @@ func (r *rollingRig) refuses(ctx context.Context, t *testing.T, command, why str
 	}
 }
 
-// level returns the admin's client of each node, when all of them show all edits.
+// awaitConverged waits until every node has all edits, and returns an admin client for each.
 func (r *rollingRig) level(ctx context.Context, t *testing.T) (clients []*client.Client) {
 	t.Helper()
 	for _, p := range r.nodes {
@@ -150,10 +150,11 @@ func (r *rollingRig) level(ctx context.Context, t *testing.T) (clients []*client
 	return clients
 }
 
-// load starts a roamer at each node. The last has a token that holds there only, so it has to wait.
+// load starts a roaming client at each node. The last client's token is valid only at its own node, so it
+// has to wait for that node instead of failing over.
 func (r *rollingRig) load(ctx context.Context, t *testing.T) (roamers []*roamer, stop func()) {
 	t.Helper()
-	token := r.do(ctx, t, "connector add shop --role admin")
+	token := r.do(ctx, t, "user service-account add shop --role admin")
 	stopped := make(chan struct{})
 	var working sync.WaitGroup
 	for i, conn := range r.level(ctx, t) {
@@ -178,8 +179,8 @@ func awaitRoamers(ctx context.Context, t *testing.T, roamers []*roamer) {
 	}
 }
 
-// TestRollingUpgrade_UnderLoad drains the first master, installs another build, and restarts three
-// masters and two branches into it with one command, while a program writes at each.
+// TestRollingUpgrade_UnderLoad drains the first master, installs a new build, and restarts three masters
+// and two branches with one command, while a client writes at each node.
 func TestRollingUpgrade_UnderLoad(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
@@ -196,7 +197,7 @@ func TestRollingUpgrade_UnderLoad(t *testing.T) {
 		leader, err := r.Leader(ctx)
 		return err == nil && leader != r.Masters[0], err
 	}))
-	r.refuses(ctx, t, "record list account", "it is drained")
+	r.refuses(ctx, t, "record list account", "this node is drained")
 	r.do(ctx, t, "node resume 1")
 
 	r.install(t, os.DevNull)
@@ -211,10 +212,10 @@ func TestRollingUpgrade_UnderLoad(t *testing.T) {
 		must(t, client.Status(ctx, &s))
 		m := roamers[i]
 		lost, doubled := m.audit(ctx, t, client)
-		t.Logf("client of %-8s %4d writes acknowledged, %d lost, %d doubled, %d failed, %d unanswered; changed nodes %d times, longest write %v",
+		t.Logf("client of %-8s %4d writes acknowledged, %d lost, %d duplicated, %d failed, %d unanswered; changed nodes %d times, longest write %v",
 			m.name, m.writes.Load(), lost, doubled, len(m.failed), m.unknown, m.moves, m.longest.Round(time.Millisecond))
-		// A client that gets no processor for the whole lame-duck time may write into a closing connection,
-		// or find its node gone and be at the next before its own record is.
+		// A client that is not scheduled during the whole lame-duck period may write to a closing connection, or
+		// fail over to a node that does not have its record yet.
 		early := len(m.failed) == 1 && crm.CodeOf(m.failed[0]) == crm.CodeNotFound
 		if lost+doubled > 0 || len(m.failed) > 0 && !early || m.unknown > 1 || s.Version != release || r.nodes[i].hasExited() {
 			t.Errorf("%s runs %s; first errors: %v", m.name, s.Version, m.failed[:min(3, len(m.failed))])

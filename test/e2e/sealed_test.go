@@ -25,10 +25,10 @@ import (
 	"github.com/tradepost-crm/tradepost/test/leakscan"
 )
 
-// TestSealed_OnNoDisk searches the disks of three masters and two branches for the national ids,
-// tax ids and bank accounts that people have entered, changed, imported, looked for, revealed and
-// exported there, and erases one of these people while her branch is off. `make proof` shows what
-// it has counted.
+// TestEncryptedFields_NoPlaintextOnDisk enters, updates, imports, searches for, reveals and exports
+// national IDs, tax IDs and bank accounts, and checks that none is stored in plaintext on the disks of
+// three masters and two branches. It then erases one person while the branch that holds the record is
+// down. `make proof` prints the counts.
 func TestSealed_OnNoDisk(t *testing.T) {
 	t.Setenv("TRADEPOST_LOG_LEVEL", "debug")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -40,7 +40,7 @@ func TestSealed_OnNoDisk(t *testing.T) {
 	for _, p := range []*Process{lisbon, oslo, c.Masters[0]} {
 		d.work(p)
 	}
-	for _, name := range []string{"m2", "m3"} { // they begin with a copy of the first one's records
+	for _, name := range []string{"m2", "m3"} { // they start from a snapshot of the first master
 		must(t, c.join(ctx, name, "hq", "master", &c.Masters))
 	}
 	must(t, c.AwaitVoters(ctx, 3))
@@ -50,24 +50,24 @@ func TestSealed_OnNoDisk(t *testing.T) {
 
 	last := c.awaitLevel(ctx, t)
 	backup := filepath.Join(dir, "backup.db")
-	_, err := c.Masters[1].run(ctx, "snapshot", at(c.Masters[1], "save", backup, "--announce")...)
+	_, err := c.Masters[1].run(ctx, "operator snapshot", at(c.Masters[1], "save", backup, "--announce")...)
 	must(t, err)
 	escrow, identity := exportKeys(ctx, t, c.Masters[0], dir)
 	must(t, c.Stop())
-	for _, m := range c.Masters { // whose file is the snapshot that Raft has
+	for _, m := range c.Masters { // master.db is also the Raft snapshot
 		index, rev := snapshotIn(t, filepath.Join(m.Dir, "master.db"))
-		t.Logf("snapshot       of %s: raft index %d, edit %d; the last one that people made is %d", m.Name, index, rev, last)
+		t.Logf("snapshot       of %s: raft index %d, revision %d; the last user edit is revision %d", m.Name, index, rev, last)
 		if rev < last {
 			t.Errorf("the snapshot of %s lacks edits", m.Name)
 		}
 	}
 	d.search(dir)
 
-	her := d.people[0] // whom Lisbon has entered
+	her := d.people[0] // entered at Lisbon
 	old := sealedIn(t, backup, her.id)
 	for _, m := range c.Masters {
 		if text, err := open(t, m, old); text != her.number {
-			t.Errorf("before the erasure the keys of %s open %q, %v", m.Name, text, err)
+			t.Errorf("before the erasure the keys of %s decrypt the ID to %q, %v", m.Name, text, err)
 		}
 	}
 	for _, p := range append(slices.Clone(c.Masters), oslo) {
@@ -75,7 +75,7 @@ func TestSealed_OnNoDisk(t *testing.T) {
 	}
 	forget(ctx, t, c, her, lisbon)
 	must(t, c.Stop())
-	_, err = c.Masters[0].run(ctx, "key import", escrow, "--dir", c.Masters[0].Dir, "--identity", identity)
+	_, err = c.Masters[0].run(ctx, "operator key import", escrow, "--dir", c.Masters[0].Dir, "--identity", identity)
 	must(t, err)
 	for _, m := range c.Masters {
 		_, err := open(t, m, old)
@@ -91,19 +91,20 @@ func TestSealed_OnNoDisk(t *testing.T) {
 	}
 }
 
-// exportKeys writes the keys of sealed fields into dir, and who can open them elsewhere.
+// exportKeys exports the field encryption keys to dir. It returns the paths of the export and of the age
+// identity that decrypts it.
 func exportKeys(ctx context.Context, t *testing.T, m *Process, dir string) (keys, identity string) {
 	t.Helper()
 	who, err := age.GenerateX25519Identity()
 	must(t, err)
-	text, err := m.run(ctx, "key export", at(m, "--to", who.Recipient().String())...)
+	text, err := m.run(ctx, "operator key export", at(m, "--to", who.Recipient().String())...)
 	must(t, err)
 	keys, identity = filepath.Join(dir, "tradepost-keys.age"), filepath.Join(t.TempDir(), "escrow.txt")
 	must(t, errors.Join(os.WriteFile(keys, []byte(text+"\n"), 0o600), os.WriteFile(identity, []byte(who.String()), 0o600)))
 	return keys, identity
 }
 
-// open opens a national id with the keys on the disk of a master.
+// open decrypts a national ID with the keys on a master's disk.
 func open(t *testing.T, m *Process, v crm.Value) (string, error) {
 	t.Helper()
 	wrapper, err := keyring.LoadWrapper(m.Dir, "", nil)
@@ -113,7 +114,8 @@ func open(t *testing.T, m *Process, v crm.Value) (string, error) {
 	return k.Ring().Open(catalog.Contact, nationalID, v)
 }
 
-// forget erases a person while one branch is off, and starts that.
+// erasePerson erases a person while the branch off is down, then starts that branch and waits for the
+// erasure to complete.
 func forget(ctx context.Context, t *testing.T, c *Cluster, her somebody, off *Process) {
 	t.Helper()
 	_, err := c.Leader(ctx)
@@ -135,7 +137,8 @@ func forget(ctx context.Context, t *testing.T, c *Cluster, her somebody, off *Pr
 		}
 		t.Logf("receipt        complete: %v; %s", r.Complete, strings.Join(nodes, ", "))
 	}
-	// The masters forget last: what the node that is off brings along passes through their log.
+	// The masters erase last, because the pending edits of the stopped branch still have to pass through their
+	// Raft log.
 	receipt(func(r api.PersonReceipt) bool { return r.Pending == 1+len(c.Masters) && !r.Complete })
 	must(t, off.Start())
 	receipt(func(r api.PersonReceipt) bool { return r.Complete && len(r.Nodes) == 5 })
@@ -143,10 +146,10 @@ func forget(ctx context.Context, t *testing.T, c *Cluster, her somebody, off *Pr
 
 const nationalID crm.FieldID = 42
 
-// A desk is who enters people, and what they may find on no disk.
+// A piiWorkload enters personal data and remembers the values that must not appear on any disk.
 type desk struct {
 	t       *testing.T
-	ctx     context.Context // of the test
+	ctx     context.Context // the test's context
 	random  *rand.Rand
 	people  []somebody
 	secrets []string
@@ -154,7 +157,7 @@ type desk struct {
 
 type somebody struct{ id, name, number string }
 
-// secret returns a text whose every # is a digit.
+// secret returns shape with each # replaced by a random digit, and adds the result to d.secrets.
 func (d *desk) secret(shape string) string {
 	text := strings.Map(func(c rune) rune {
 		if c == '#' {
@@ -166,16 +169,16 @@ func (d *desk) secret(shape string) string {
 	return text
 }
 
-// account returns an IBAN of Spain, whose check digits make it 1 modulo 97 (ISO 13616).
+// account returns a random Spanish IBAN with valid check digits (ISO 13616, modulo 97).
 func (d *desk) account() string {
 	digits, rest := fmt.Sprintf("%020d", d.random.Uint64()), 0
-	for _, c := range digits + "142800" { // ES, in numbers
+	for _, c := range digits + "142800" { // "ES00" as digits
 		rest = (rest*10 + int(c-'0')) % 97
 	}
 	return d.secret(fmt.Sprintf("ES%02d %s %s %s %s %s", 98-rest, digits[:4], digits[4:8], digits[8:12], digits[12:16], digits[16:]))
 }
 
-// work enters customers at a node, corrects their numbers, looks for them, and carries them off.
+// work creates customers at a node, and updates, reveals, searches for and exports their national IDs.
 func (d *desk) work(p *Process) {
 	const customers = 8
 	t, ctx := d.t, d.ctx
@@ -213,7 +216,7 @@ func (d *desk) work(p *Process) {
 
 const reason = "yearly return to the tax office"
 
-// importFile imports a file of people, one of whom is refused and waits to be corrected.
+// importFile imports a file of contacts. One row is invalid, so it is kept for correction.
 func (d *desk) importFile(p *Process) {
 	t, ctx := d.t, d.ctx
 	c, err := p.Client()
@@ -235,7 +238,8 @@ func (d *desk) importFile(p *Process) {
 	}
 }
 
-// search finds none of the secrets, and what lies open in every kind of file.
+// search checks that no secret is on disk. As a control, it checks that the scan finds unencrypted values
+// in every kind of file.
 func (d *desk) search(dir string) {
 	began := time.Now()
 	r, err := leakscan.For(d.secrets...).Dirs(dir)
@@ -257,14 +261,15 @@ func (d *desk) search(dir string) {
 				there[f.Text] = true
 			}
 		}
-		d.t.Logf("control        of %d names and reasons, which lie open, %d are in %s", len(open), len(there), kind)
+		d.t.Logf("control        of %d names and reasons, which are not encrypted, %d are in %s", len(open), len(there), kind)
 		if len(there) == 0 {
-			d.t.Errorf("the search finds nothing at all in %s", kind)
+			d.t.Errorf("the control scan found no unencrypted values in %s", kind)
 		}
 	}
 }
 
-// awaitLevel waits until every edit is decided and all masters have it, and returns the last one.
+// awaitConverged waits until every edit is committed and all masters have it. It returns the latest
+// revision.
 func (c *Cluster) awaitLevel(ctx context.Context, t *testing.T) (last crm.Rev) {
 	t.Helper()
 	must(t, Await(ctx, "all edits to be everywhere", func() (bool, error) {
@@ -290,7 +295,7 @@ func (c *Cluster) awaitLevel(ctx context.Context, t *testing.T) (last crm.Rev) {
 	return last
 }
 
-// snapshotIn returns up to which entry of the Raft log, and which edit, a master's file goes.
+// snapshotIn returns the last applied Raft index and the revision of a master's store file.
 func snapshotIn(t *testing.T, path string) (index uint64, rev crm.Rev) {
 	t.Helper()
 	read(t, path, func(tx *store.Tx) error {
@@ -306,7 +311,7 @@ func snapshotIn(t *testing.T, path string) (index uint64, rev crm.Rev) {
 	return index, rev
 }
 
-// sealedIn returns the national id of a contact as it is in a file.
+// readEncryptedID returns a contact's national ID as stored in the file at path.
 func sealedIn(t *testing.T, path, id string) (v crm.Value) {
 	t.Helper()
 	rid, err := crm.ParseRecordID(id)

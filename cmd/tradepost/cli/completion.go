@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"net/http"
 	"strings"
 	"time"
 
@@ -12,13 +11,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// completionTime bounds what a shell waits for names from the node.
+// completionTimeout limits how long shell completion waits for the node.
 const completionTime = 500 * time.Millisecond
 
 type completer = func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective)
 
-// Live makes a completion from words of the live node. It is silent when the
-// node is not: then there are no words.
+// CompleteFromNode returns a completion function that gets its candidates from the node. If the node is
+// unreachable, it offers nothing and reports no error.
 func (c *Env) Live(words func(ctx context.Context, api *client.Client, args []string) []string) completer {
 	return func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective) {
 		if c.settle(cmd) != nil {
@@ -28,7 +27,7 @@ func (c *Env) Live(words func(ctx context.Context, api *client.Client, args []st
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		api.HTTP = &http.Client{Timeout: completionTime}
+		api.HTTP.Timeout = completionTime
 		ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
 		defer cancel()
 		var out []string
@@ -41,7 +40,7 @@ func (c *Env) Live(words func(ctx context.Context, api *client.Client, args []st
 	}
 }
 
-// directive keeps the cursor at a word that is only begun, such as name=.
+// noSpaceDirective suppresses the trailing space if every candidate ends in "=", such as name=.
 func directive(words []string) cobra.ShellCompDirective {
 	for _, w := range words {
 		if !strings.HasSuffix(w, "=") {
@@ -51,8 +50,7 @@ func directive(words []string) cobra.ShellCompDirective {
 	return cobra.ShellCompDirectiveNoSpace
 }
 
-// EntityNames complete the first argument, and fields, each with a "=", the
-// later ones.
+// EntityNames completes the first argument with entity names.
 func EntityNames(ctx context.Context, api *client.Client, args []string) []string {
 	schema, err := api.Schema(ctx)
 	if err != nil || len(args) > 0 {
@@ -61,7 +59,7 @@ func EntityNames(ctx context.Context, api *client.Client, args []string) []strin
 	return schema.Names()
 }
 
-// EntityFields complete an entity and then a field of it.
+// EntityFields completes an entity name and then one of its writable fields.
 func EntityFields(ctx context.Context, api *client.Client, args []string) []string {
 	switch len(args) {
 	case 0:
@@ -72,7 +70,7 @@ func EntityFields(ctx context.Context, api *client.Client, args []string) []stri
 	return nil
 }
 
-// FieldArguments complete "field=" after an entity and skip arguments more.
+// FieldArguments completes an entity name, skips the next skip arguments, and then completes "field=".
 func FieldArguments(skip int) func(ctx context.Context, api *client.Client, args []string) []string {
 	return func(ctx context.Context, api *client.Client, args []string) []string {
 		if len(args) == 0 {
@@ -111,7 +109,7 @@ func writable(ctx context.Context, api *client.Client, entity string) []string {
 	return out
 }
 
-// Named completes with a field of all records of a system entity.
+// FieldValues completes with the values of a field in the first 200 records of a system entity.
 func Named(entity, field string) func(ctx context.Context, api *client.Client, args []string) []string {
 	return func(ctx context.Context, api *client.Client, _ []string) []string {
 		page, _, err := api.Page(ctx, entity, client.Query{Limit: 200, Asked: client.Asked{Fields: []string{field}}})
@@ -126,7 +124,7 @@ func Named(entity, field string) func(ctx context.Context, api *client.Client, a
 	}
 }
 
-// GrantNames complete a site and then territories.
+// GrantNames completes a site name and then territory codes.
 func GrantNames(ctx context.Context, api *client.Client, args []string) []string {
 	if len(args) == 0 {
 		return Named("site", "name")(ctx, api, args)

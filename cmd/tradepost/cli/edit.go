@@ -24,17 +24,17 @@ func MoneyField(field string) func(*api.Item) string {
 	}
 }
 
-// A WaitFlag says whether an edit waits for the master.
+// A WaitFlag is the --wait flag, which makes an edit wait for its outcome from the masters.
 type WaitFlag string
 
 // Register adds --wait to cmd.
 func (f *WaitFlag) Register(cmd *cobra.Command) {
-	cmd.Flags().StringVar((*string)(f), "wait", "", "decided: wait until the master has decided the edit")
+	cmd.Flags().StringVar((*string)(f), "wait", "", `set to "decided" to wait until the masters accept or reject the edit`)
 	Complete(cmd, "wait", "decided")
 }
 
-// Time returns how long to wait: less than the client itself waits for the
-// answer, and no longer than a node allows.
+// Time returns how long the node should wait for the outcome: 90% of the client's timeout, so that the
+// response arrives in time, and at most [api.MaxWait].
 func (f WaitFlag) Time(timeout time.Duration) (client.Wait, error) {
 	switch f {
 	case "":
@@ -42,10 +42,10 @@ func (f WaitFlag) Time(timeout time.Duration) (client.Wait, error) {
 	case "decided":
 		return client.Wait(min(timeout*9/10, api.MaxWait)), nil
 	}
-	return 0, Usage("--wait", "%q is not known; write --wait decided", string(f))
+	return 0, Usage("--wait", `invalid value %q; the only value is "decided"`, string(f))
 }
 
-// WrittenText is what a command that edits one record prints.
+// WrittenText is the output of a command that edits one record.
 type WrittenText struct {
 	SchemaVersion int              `json:"schema_version"`
 	Saved         string           `json:"saved"` // here or everywhere
@@ -55,7 +55,7 @@ type WrittenText struct {
 	Record        *api.Item        `json:"record"`
 }
 
-// Edit makes an edit and prints how far it came.
+// Edit calls do to make an edit, and prints the record and the edit's status.
 func Edit(c *Env, cmd *cobra.Command, wait *WaitFlag, do func(context.Context, *client.Client, client.Wait) (client.Edited, error)) error {
 	w, err := wait.Time(c.Timeout)
 	if err != nil {
@@ -76,25 +76,25 @@ func Edit(c *Env, cmd *cobra.Command, wait *WaitFlag, do func(context.Context, *
 	return Undecided(w, e.Outcome)
 }
 
-// Undecided is the error of an edit that waited for its outcome in vain.
+// CheckDecided returns a timeout error if the caller waited for an outcome and none arrived.
 func Undecided(w client.Wait, outcome *api.OutcomeText) error {
 	if w == 0 || outcome != nil {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeTimeout, Message: "the edit is saved here and not decided yet"}
+	return &crm.Error{Code: crm.CodeTimeout, Message: "the edit is saved on this node, but the masters have not confirmed it yet"}
 }
 
 func (t WrittenText) write(w io.Writer) {
 	if t.Record != nil {
 		fmt.Fprintln(w, strings.TrimSpace(strings.Join([]string{Cell(t.Record.Entity), Cell(t.Record.ID), Cell(t.Record.Text("number")), Cell(MoneyField("total")(t.Record))}, " ")))
 		if t.Record.Entity == "order" && t.Record.Text("approval") == "waiting" {
-			fmt.Fprintf(w, "waits for head office: %s\n", Cell(t.Record.Text("lacking")))
+			fmt.Fprintf(w, "pending approval: %s\n", Cell(t.Record.Text("lacking")))
 		}
 	}
 	WriteFate(w, t.Saved, t.Node, t.Seq, t.Outcome)
 }
 
-// WriteFate says how far an edit has come.
+// WriteOutcome writes where an edit is saved and its outcome, if known.
 func WriteFate(w io.Writer, where string, node crm.NodeID, seq crm.Seq, outcome *api.OutcomeText) {
 	fmt.Fprintf(w, "saved %s (node %d, seq %d)", where, node, seq)
 	if outcome != nil {
@@ -106,9 +106,10 @@ func WriteFate(w io.Writer, where string, node crm.NodeID, seq crm.Seq, outcome 
 	fmt.Fprintln(w)
 }
 
-// ListCommand lists all records of a system entity with the fields as columns.
+// ListCommand returns a "list" command that prints the given fields of all records of a system entity,
+// sorted by the first field. Its example assumes that the parent is the top-level command entity.
 func ListCommand(c *Env, entity, short string, fields ...string) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: short, Args: Want(), RunE: func(cmd *cobra.Command, _ []string) error {
+	return &cobra.Command{Use: "list", Short: short, Args: Want(), Example: "  tradepost " + entity + " list", RunE: func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
 			return err

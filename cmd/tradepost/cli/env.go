@@ -11,7 +11,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,14 +24,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// rediscover is how long commands go by the nodes that an earlier one was told of.
+// discoveryTTL is how long commands reuse the cached list of nodes.
 const rediscover = time.Minute
 
-// failover lets commands on records go to another node if the one at addr does not serve.
+// failover lets record commands switch to another node if the one at addr is unavailable.
 func failover(c *Env, addr, token string) *client.Failover {
 	f := &client.Failover{Sticky: true, Tokens: c.otherTokens, Patience: c.Timeout, Refresh: rediscover, Now: c.Now, Moved: func(url string) {
 		if url != addr {
-			c.Note("%s does not serve; %s answers in its place", addr, url)
+			c.Note("%s is unavailable; using %s instead", addr, url)
 		}
 	}}
 	cache, _ := c.Lookup("XDG_CACHE_HOME")
@@ -45,7 +44,8 @@ func failover(c *Env, addr, token string) *client.Failover {
 	return f
 }
 
-// splitTokens takes the lines "URL TOKEN" off the text of a token file.
+// splitTokens separates the "URL TOKEN" lines of a token file, which hold tokens for other nodes, from the
+// rest.
 func splitTokens(text string) (rest string, others map[string]string) {
 	others = map[string]string{}
 	for line := range strings.Lines(text) {
@@ -58,13 +58,14 @@ func splitTokens(text string) (rest string, others map[string]string) {
 	return strings.TrimSpace(rest), others
 }
 
-// Deadline bounds work that is not one request.
+// Deadline applies --timeout to work that is not a single request.
 func Deadline(ctx context.Context, c *Env) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, c.Timeout)
 }
 
-// Input reads a file, or standard input for "" and "-".
-func Input(c *Env, name string, most int64) ([]byte, error) {
+// Input reads up to limit bytes from a file, or from standard input if name is "" or "-". Longer input is
+// an error.
+func Input(c *Env, name string, limit int64) ([]byte, error) {
 	var r io.Reader = c.Stdin
 	if name != "" && name != "-" {
 		f, err := c.Open(name)
@@ -74,17 +75,17 @@ func Input(c *Env, name string, most int64) ([]byte, error) {
 		defer f.Close()
 		r = f
 	}
-	b, err := io.ReadAll(io.LimitReader(r, most+1))
+	b, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
 		return nil, Failed("read", name, err)
 	}
-	if int64(len(b)) > most {
-		return nil, Usage(name, "more than %d bytes", most)
+	if int64(len(b)) > limit {
+		return nil, Usage(name, "the input is larger than %d bytes", limit)
 	}
 	return b, nil
 }
 
-// AtNode is a command that speaks to the node at --addr.
+// WithClient returns a RunE function that calls do with a client for the selected node.
 func AtNode(c *Env, do func(ctx context.Context, api *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
@@ -98,37 +99,43 @@ func AtNode(c *Env, do func(ctx context.Context, api *client.Client, args []stri
 // Env is the environment of one command line: the process and the values of the global flags.
 type Env struct {
 	*World
-	Version string // of this program
+	Version string // version of this binary
 
 	Form      string // table, json or yaml
 	Addr      string
 	TokenFile string
+	Context   string // name of a saved context; "": the current one
 	Timeout   time.Duration
 	NoInput   bool
 	Yes       bool
-	Asked     string // base URL of the node that was asked; "" while none was
+	Asked     string // base URL of the node that Client selected; "" before that
 
-	otherTokens map[string]string // of the token file, by the URL of their node
+	otherTokens map[string]string // tokens for other nodes from the token file, by node URL
 }
-
-// DefaultAddr is the default of --addr.
-const DefaultAddr = "http://127.0.0.1:8400"
 
 // Root returns the top-level command with the global flags and no subcommands.
 func (c *Env) Root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "tradepost",
-		Short: "A CRM with a node in every branch",
-		Long: `Tradepost is a CRM with a node in every branch.
+		Short: "A CRM with a replica in every branch office",
+		Long: `Tradepost is a CRM with a replica in every branch office.
 
-tradepost dev starts a whole cluster on this machine. The other commands speak to
-the node at --addr, run a node, or prepare one.
+Run "tradepost dev" to start a demo cluster on this machine.
 
-Exit codes: 0 ok, 1 failed, 2 attention (only with --detailed-exitcode), 64 usage,
-69 no node or quorum reachable, 75 deadline passed, 77 denied.`,
+Most commands send requests to a node. Its address and token come from, in order:
+  1. the flags --addr, --token-file and --context
+  2. TRADEPOST_ADDR, TRADEPOST_TOKEN_FILE and TRADEPOST_CONTEXT
+  3. the node on this machine that TRADEPOST_CONFIG or TRADEPOST_DIR selects
+  4. the current context (see "tradepost context")
+  5. the node in ./tradepost-data, or http://127.0.0.1:8400
+
+A NODE argument is a node number, a site name or a host name.
+
+Exit codes: 0 success, 1 failure, 2 needs review (only with --detailed-exitcode),
+64 usage error, 69 node or quorum unavailable, 75 timeout, 77 permission denied.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil { // else cobra says so later, as if the program were broken
+			if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil { // cobra checks later, but its error would be reported as internal
 				return Usage("", "%s", err)
 			}
 			return c.settle(cmd)
@@ -140,23 +147,27 @@ Exit codes: 0 ok, 1 failed, 2 attention (only with --detailed-exitcode), 64 usag
 	root.SetHelpCommand(&cobra.Command{Hidden: true})
 	c.globals(root.PersistentFlags())
 	Complete(root, "output", FormTable, FormJSON, FormYAML)
+	if err := root.RegisterFlagCompletionFunc("context", c.completeContexts); err != nil {
+		panic(err) // the flag does not exist
+	}
 	return root
 }
 
 func (c *Env) globals(f *pflag.FlagSet) {
-	f.StringVarP(&c.Form, "output", "o", FormTable, "form of the data: table, json or yaml")
-	f.StringVar(&c.Addr, "addr", DefaultAddr, "HTTP address of the node, also TRADEPOST_ADDR")
-	f.StringVar(&c.TokenFile, "token-file", "", "file that holds the bearer token (default: admin.token of $TRADEPOST_DIR or ./tradepost-data)")
-	f.DurationVar(&c.Timeout, "timeout", 30*time.Second, "how long to wait for an answer of the node")
-	f.BoolVar(&c.NoInput, "no-input", false, "never ask")
-	f.BoolVar(&c.Yes, "yes", false, "do not ask before what cannot be taken back")
+	f.StringVarP(&c.Form, "output", "o", FormTable, "output format: table, json or yaml")
+	f.StringVar(&c.Addr, "addr", "", "HTTP address of the node (default: from the context or the local node)")
+	f.StringVar(&c.TokenFile, "token-file", "", "file with the API token (default: from the context or the local node)")
+	f.StringVar(&c.Context, "context", "", "context to use instead of the current one")
+	f.DurationVar(&c.Timeout, "timeout", 30*time.Second, "how long to wait for a response")
+	f.BoolVar(&c.NoInput, "no-input", false, "never prompt for input")
+	f.BoolVar(&c.Yes, "yes", false, "skip confirmation prompts")
 }
 
-// fromEnvironment are the global flags that a TRADEPOST_ variable may set.
-// What --yes says is never taken from the surroundings.
-var fromEnvironment = []string{"output", "addr", "token-file", "timeout", "no-input"}
+// envFlags lists the global flags that a TRADEPOST_ variable can set. It omits --yes, so that confirmation
+// is always explicit.
+var fromEnvironment = []string{"output", "addr", "token-file", "context", "timeout", "no-input"}
 
-// settle lays the environment under the flags and judges both.
+// resolveGlobals fills unset global flags from the environment and validates them.
 func (c *Env) settle(cmd *cobra.Command) error {
 	for _, name := range fromEnvironment {
 		variable := "TRADEPOST_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
@@ -165,69 +176,52 @@ func (c *Env) settle(cmd *cobra.Command) error {
 		if f == nil || f.Changed || !ok || value == "" {
 			continue
 		}
+		if (name == "addr" || name == "token-file") && cmd.Flags().Changed("context") {
+			continue // the flag takes precedence
+		}
 		if err := f.Value.Set(value); err != nil {
-			return Usage(variable, "%q does not fit --%s: %v", value, name, err)
+			return Usage(variable, "invalid value %q for --%s: %v", value, name, err)
 		}
 	}
 	if !slices.Contains([]string{FormTable, FormJSON, FormYAML}, c.Form) {
-		return Usage("--output", "%q is not table, json or yaml", c.Form)
+		return Usage("--output", "invalid format %q; use table, json or yaml", c.Form)
 	}
 	if c.Timeout <= 0 {
-		return Usage("--timeout", "%s is no time to wait", c.Timeout)
+		return Usage("--timeout", "must be positive, got %s", c.Timeout)
 	}
 	return nil
 }
 
-// Client returns the client of the node at --addr.
-func (c *Env) Client() (*client.Client, error) {
-	token, err := c.token()
-	if err != nil {
-		return nil, err
-	}
-	addr := c.Addr
-	if !strings.Contains(addr, "://") {
-		addr = "http://" + addr
-	}
-	c.Asked = addr
-	return &client.Client{BaseURL: addr, Token: token, HTTP: &http.Client{Timeout: c.Timeout}, Failover: failover(c, addr, token)}, nil
-}
-
-// token reads the bearer token. Where no file is named and none lies in the
-// usual place, requests go without one.
-func (c *Env) token() (string, error) {
-	if c.TokenFile != "" {
-		b, err := c.ReadFile(c.TokenFile)
-		if err != nil {
-			return "", Usage("--token-file", "%s: %s", c.TokenFile, Reason(err))
-		}
-		var token string
-		token, c.otherTokens = splitTokens(string(b))
-		if token == "" || len(token) > maxToken || strings.ContainsFunc(token, notOfToken) {
-			return "", Usage("--token-file", "%s holds no token: one line such as admin.token in a node's directory", c.TokenFile)
-		}
-		return token, nil
-	}
-	dir, ok := c.Lookup("TRADEPOST_DIR")
-	if !ok {
-		dir = "tradepost-data"
-	}
-	b, err := c.ReadFile(filepath.Join(dir, "admin.token"))
-	if err != nil {
+// token reads the target's bearer token. It returns "" if requests are to be sent without one.
+func (c *Env) token(t target) (string, error) {
+	if t.tokenFile == "" {
 		return "", nil
 	}
-	return strings.TrimSpace(string(b)), nil
+	b, err := c.ReadFile(t.tokenFile)
+	if err != nil && t.tokenOptional {
+		return "", nil
+	}
+	if err != nil {
+		return "", Usage("--token-file", "%s: %s", t.tokenFile, Reason(err))
+	}
+	var token string
+	token, c.otherTokens = splitTokens(string(b))
+	if token == "" || len(token) > maxToken || strings.ContainsFunc(token, notOfToken) {
+		return "", Usage("--token-file", "%s does not contain a valid token; expected one line, as in admin.token in a node's data directory", t.tokenFile)
+	}
+	return token, nil
 }
 
-// maxToken bounds a bearer token, in bytes.
+// maxToken is the maximum length of a bearer token, in bytes.
 const maxToken = 512
 
-// notOfToken reports what a request's header cannot carry as part of a token.
+// invalidTokenRune reports whether r cannot appear in a bearer token in an HTTP header.
 func notOfToken(r rune) bool { return r <= ' ' || r > '~' }
 
-// RunsAlone marks a command that does something itself and has others below.
+// RunnableGroup is the annotation for a command that has subcommands and also runs on its own.
 const RunsAlone = "runs-alone"
 
-// Grouped makes a command that only holds others: alone it shows its help.
+// Grouped makes cmd a group of subcommands. Without arguments it prints its help.
 func Grouped(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -246,7 +240,7 @@ func Grouped(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// flagError says what is wrong with a flag, and which flag may have been meant.
+// flagError turns a flag parsing error into a usage error. For an unknown flag it suggests a similar one.
 func flagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
 		var names []string
@@ -258,8 +252,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	return Usage("", "%s", err.Error())
 }
 
-// Want demands the named arguments; one in brackets may be left out, and one
-// with dots may be repeated.
+// Want validates positional arguments against their names. A name in brackets is optional, and a name that
+// ends in "..." is repeatable.
 func Want(names ...string) cobra.PositionalArgs {
 	least, most := 0, len(names)
 	for _, n := range names {
@@ -273,27 +267,28 @@ func Want(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		switch {
 		case len(args) < least:
-			return Usage(strings.TrimSuffix(names[len(args)], "..."), "this argument is missing")
+			return Usage(strings.TrimSuffix(names[len(args)], "..."), "missing required argument")
 		case len(args) > most:
-			return Usage(args[most], "one argument too many")
+			return Usage(args[most], "unexpected argument")
 		}
 		return nil
 	}
 }
 
-// Confirm asks before what cannot be taken back.
+// Confirm prompts before a destructive action, unless --yes is set. what completes the sentence "This
+// will". It returns a usage error if the user declines or cannot be prompted.
 func (c *Env) Confirm(what string) error {
 	if c.Yes {
 		return nil
 	}
 	if c.NoInput || !c.StdinTTY {
-		return Usage("--yes", "this would %s; say --yes to do it without being asked", what)
+		return Usage("--yes", "this would %s; pass --yes to confirm", what)
 	}
-	c.Note("This will %s. Go on? [y/N]", what)
+	c.Note("This will %s. Continue? [y/N]", what)
 	answer := make([]byte, 16)
 	n, _ := c.Stdin.Read(answer)
 	if s := strings.ToLower(strings.TrimSpace(string(answer[:n]))); s != "y" && s != "yes" {
-		return Usage("", "nothing was done")
+		return Usage("", "canceled; nothing was changed")
 	}
 	return nil
 }

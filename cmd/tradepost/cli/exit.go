@@ -26,21 +26,21 @@ import (
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
-// CodeUnanswered is the code of an order that a node has not carried out in time.
+// CodeCommandPending means that a node did not acknowledge a drain or restart command in time.
 const CodeUnanswered crm.Code = "order_pending"
 
 // The exit codes. Scripts rely on them: never renumber.
 const (
 	ExitOK          = 0
 	ExitFailed      = 1
-	ExitAttention   = 2  // only with --detailed-exitcode: there is something to look at
-	ExitUsage       = 64 // the command line, a file it names or a value in it is wrong
-	ExitUnavailable = 69 // no node or no quorum can be reached; nothing was changed
-	ExitDeadline    = 75 // the deadline passed; the work may still be going on
+	ExitAttention   = 2  // only with --detailed-exitcode: something needs review
+	ExitUsage       = 64 // invalid flag, argument or input file
+	ExitUnavailable = 69 // the node or a quorum is unreachable; nothing was changed
+	ExitDeadline    = 75 // timed out; the operation may still complete
 	ExitDenied      = 77
 )
 
-// exitCodes is the one table of error codes and exit codes.
+// exitCodes maps error codes to exit codes.
 var exitCodes = map[crm.Code]int{
 	crm.CodeInvalid:           ExitUsage,
 	crm.CodeUnknownEntity:     ExitUsage,
@@ -126,28 +126,28 @@ var exitCodes = map[crm.Code]int{
 	CodeUnfit:         ExitFailed,
 }
 
-// The codes that only this program knows.
+// Error codes that only the CLI produces.
 const (
-	codeUsage     crm.Code = "usage"     // the command line is wrong
-	CodeAttention crm.Code = "attention" // with --detailed-exitcode: there is something to look at
-	CodeUnfit     crm.Code = "unfit"     // a node does not work on this machine
+	codeUsage     crm.Code = "usage"     // invalid command line
+	CodeAttention crm.Code = "attention" // with --detailed-exitcode: something needs review
+	CodeUnfit     crm.Code = "unfit"     // this machine failed the preflight checks
 )
 
-// Remedies say what to do where the message of a code cannot know.
+// Remedies holds the hint that is printed after an error, by error code.
 var Remedies = map[crm.Code]string{
-	crm.CodeNoLeader:         "if no master leads, a majority of them must run and reach each other; `tradepost operator raft list-peers` names them",
-	api.CodeNotServing:       "`tradepost node discover` lists the nodes that serve; a token of a person or an admin holds at one node only",
-	crm.CodeDeleted:          "`tradepost record restore` brings it back",
-	crm.CodeStale:            "the node is behind or cut off; `tradepost status` says how far",
-	crm.CodeTimeout:          "give it longer with --timeout; an edit that was taken is decided when the node is in session with the masters; `tradepost status` says what is in its way",
-	crm.CodeUnauthorized:     "name a file that holds a token with --token-file or TRADEPOST_TOKEN_FILE; a node's first token is admin.token in its directory",
-	crm.CodeInternal:         "the node's log tells more",
-	recovery.CodeNewerHere:   "--" + GiveUpFlag + " does it all the same: " + GiveUpHelp,
-	recovery.CodeMastersLive: "--" + AbandonFlag + " does it all the same: " + AbandonHelp,
+	crm.CodeNoLeader:         "a majority of the masters must be running and able to reach each other; run `tradepost operator raft list-peers` to list them",
+	api.CodeNotServing:       "run `tradepost node discover` to list available nodes; user and admin tokens are valid only on the node that issued them",
+	crm.CodeDeleted:          "run `tradepost record restore` to restore it",
+	crm.CodeStale:            "the node is lagging or offline; run `tradepost status` for details",
+	crm.CodeTimeout:          "raise --timeout to wait longer; a saved edit stays pending until the node reaches the masters; run `tradepost status` for details",
+	crm.CodeUnauthorized:     "pass a token file with --token-file or TRADEPOST_TOKEN_FILE; a node's initial token is admin.token in its data directory",
+	crm.CodeInternal:         "see the node's log for details",
+	recovery.CodeNewerHere:   "pass --" + GiveUpFlag + " to " + GiveUpHelp,
+	recovery.CodeMastersLive: "pass --" + AbandonFlag + " to " + AbandonHelp,
 }
 
-// unreachable is the remedy where the node at --addr did not answer.
-const unreachable = "name the node with --addr or TRADEPOST_ADDR; `tradepost serve` starts one"
+// unreachable is the hint for a node that does not respond.
+const unreachable = "select a node with --addr, TRADEPOST_ADDR or `tradepost context use`, or start one with `tradepost serve`"
 
 // ExitCode returns the exit code of a command that ended with err.
 func ExitCode(err error) int {
@@ -164,17 +164,18 @@ func ExitCode(err error) int {
 	return ExitFailed
 }
 
-// codeOf returns the code of any error a command can end with.
+// codeOf returns the error code for any error.
 func codeOf(err error) crm.Code { return plain(err).Code }
 
-// Interrupted is the message of a command that a signal has ended. No longer --timeout would have helped it.
+// Interrupted is the error message of a command that was stopped by a signal. It suppresses the hint about
+// --timeout.
 const Interrupted = "interrupted"
 
-// plain returns the error for people in err's chain, or what stands for it.
+// userError returns the [crm.Error] in err's chain, or converts err to one.
 func plain(err error) *crm.Error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || timedOut(err):
-		return &crm.Error{Code: crm.CodeTimeout, Message: "no answer in time"}
+		return &crm.Error{Code: crm.CodeTimeout, Message: "timed out waiting for a response"}
 	case errors.Is(err, context.Canceled):
 		return &crm.Error{Code: crm.CodeTimeout, Message: Interrupted}
 	}
@@ -187,12 +188,12 @@ func plain(err error) *crm.Error {
 	return ofSystem(err)
 }
 
-// ofSystem gives an error of the machine or its network a code.
+// systemError assigns an error code to an operating system or network error.
 func ofSystem(err error) *crm.Error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return &crm.Error{Code: crm.CodeDiskFull, Message: err.Error()}
 	}
-	if e, ok := errors.AsType[*fs.PathError](err); ok { // before net.Error, which a plain errno is as well
+	if e, ok := errors.AsType[*fs.PathError](err); ok { // check first: an errno also implements net.Error
 		return &crm.Error{Code: crm.CodeInvalid, Item: e.Path, Message: e.Op + ": " + e.Err.Error()}
 	}
 	if _, ok := errors.AsType[net.Error](err); ok {
@@ -211,12 +212,12 @@ func Usage(item, format string, args ...any) error {
 	return &crm.Error{Code: codeUsage, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-// Failed is an error of this program itself, not of a node.
+// Failed returns an error for an operation that failed in the CLI itself, not on a node.
 func Failed(op, item string, err error) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: Reason(err)}
 }
 
-// Reason is what an error of a file says without repeating the file's name.
+// Reason returns the last part of an error message, which for a file error omits the operation and path.
 func Reason(err error) string {
 	s := err.Error()
 	if i := strings.LastIndex(s, ": "); i >= 0 {
@@ -225,11 +226,11 @@ func Reason(err error) string {
 	return s
 }
 
-// Complain writes the one line of an error, and what to do about it.
+// PrintError writes err to standard error on one line, followed by a hint if there is one.
 func (c *Env) Complain(cmd *cobra.Command, err error) {
 	e := plain(err)
 	if e.Code == CodeAttention {
-		return // the data said it already
+		return // the command's output already shows what needs review
 	}
 	parts := []string{"tradepost"}
 	op := e.Op
@@ -251,37 +252,37 @@ func (c *Env) Complain(cmd *cobra.Command, err error) {
 		remedy = unreachable
 	}
 	if e.Code == app.CodeStepUp && c.Asked != "" {
-		remedy = c.Asked + "/signin is where you sign in"
+		remedy = "sign in at " + c.Asked + "/signin"
 	}
 	if e.Code == codeUsage && cmd != nil {
-		remedy = "`" + cmd.CommandPath() + " --help` shows how it is used"
+		remedy = "run `" + cmd.CommandPath() + " --help` for usage"
 	}
 	if remedy != "" && e.Message != Interrupted {
 		c.Note("  %s", remedy)
 	}
 }
 
-// CodeRows is the code of an import of which some rows failed.
+// CodeRows means that some rows of an import or a mass update failed.
 const CodeRows crm.Code = "rows_failed"
 
-// AbandonFlag has a master begin anew although others live.
+// IgnoreMastersFlag permits a restore or a recovery while other masters are still running.
 const (
-	AbandonFlag = "abandon-living-masters"
-	AbandonHelp = "begin a second cluster although masters answer; what they decide from now on is lost to it"
+	AbandonFlag = "ignore-running-masters"
+	AbandonHelp = "start a separate cluster even though other masters are running; it will not receive their later changes"
 )
 
-// GiveUpFlag has a backup put in place of newer records.
+// DiscardNewerFlag permits a restore that overwrites newer records.
 const (
-	GiveUpFlag = "give-up-newer-records"
-	GiveUpHelp = "go back to the backup although this master has newer records"
+	GiveUpFlag = "discard-newer-records"
+	GiveUpHelp = "restore the backup even though this master has newer records"
 )
 
-// Attention ends a command with exit code 2.
+// NeedsReview returns an error that exits with code 2 if needed is true, and nil otherwise.
 func Attention(needed bool) error {
 	if !needed {
 		return nil
 	}
-	return &crm.Error{Code: CodeAttention, Message: "there is something to look at"}
+	return &crm.Error{Code: CodeAttention, Message: "something needs review"}
 }
 
 // DetailedFlag adds --detailed-exitcode to cmd. when completes the sentence "exit with 2 if".

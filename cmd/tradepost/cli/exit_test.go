@@ -67,7 +67,7 @@ func TestEveryCodeHasAnExitCode(t *testing.T) {
 		maps.Copy(all, codesOf(t, "../../../"+dir, "crm.Code"))
 	}
 	if len(all) < 25 {
-		t.Fatalf("only %d codes were found", len(all))
+		t.Fatalf("found %d error codes, want at least 25", len(all))
 	}
 	for name, code := range all {
 		if _, ok := exitCodes[code]; !ok {

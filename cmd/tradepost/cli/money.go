@@ -8,9 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// MoneyText returns an amount of a report for people: rounded half away from zero
-// to the minor unit of its currency, with the digits grouped. It is not ok if raw
-// is no amount with a currency.
+// MoneyText formats a JSON amount for display: rounded half away from zero to the currency's minor unit,
+// with thousands separators. ok is false if raw is not an amount with a currency.
 func MoneyText(raw json.RawMessage) (text string, ok bool) {
 	var m struct{ Amount, Currency string }
 	if len(raw) == 0 || raw[0] != '{' || json.Unmarshal(raw, &m) != nil || m.Currency == "" {
@@ -23,8 +22,7 @@ func MoneyText(raw json.RawMessage) (text string, ok bool) {
 	return GroupDigits(amount.FloatString(int(derive.MinorDigits(m.Currency)))) + " " + m.Currency, true
 }
 
-// GroupDigits puts a comma between groups of three digits before the point of a
-// plain decimal number.
+// GroupDigits inserts commas as thousands separators into a plain decimal number.
 func GroupDigits(number string) string {
 	sign, digits := "", number
 	if strings.HasPrefix(digits, "-") {

@@ -16,7 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// A done says what a command did that has nothing else to print.
+// doneText is the output of a command that returns no data.
 type done struct {
 	SchemaVersion int    `json:"schema_version"`
 	Done          string `json:"done"`
@@ -28,18 +28,18 @@ func PrintDone(c *Env, what, subject string) error {
 	return c.Print(done{SchemaVersion, what, subject}, func(w io.Writer) { fmt.Fprintln(w, Cell(what+" "+subject)) })
 }
 
-// SchemaVersion counts changes to what -o json prints that a script could trip
-// over: a member renamed, removed or given another meaning.
+// SchemaVersion is the version of the JSON output. Increment it when a key is renamed, is removed or
+// changes its meaning.
 const SchemaVersion = 1
 
-// The forms of output.
+// The output formats.
 const (
 	FormTable = "table"
 	FormJSON  = "json"
 	FormYAML  = "yaml"
 )
 
-// A Listing is what a command that lists things prints.
+// A Listing is the output of a command that returns a list.
 type Listing[T any] struct {
 	SchemaVersion int `json:"schema_version"`
 	Items         []T `json:"items"`
@@ -53,7 +53,7 @@ func List[T any](items []T) Listing[T] {
 	return Listing[T]{SchemaVersion, items}
 }
 
-// A Detail is what a command about one thing prints.
+// A Detail is the output of a command that returns one item.
 type Detail[T any] struct {
 	SchemaVersion int `json:"schema_version"`
 	Item          T   `json:"item"`
@@ -62,12 +62,12 @@ type Detail[T any] struct {
 // One wraps a single item for output.
 func One[T any](item T) Detail[T] { return Detail[T]{SchemaVersion, item} }
 
-// Note writes a line for people to standard error.
+// Note writes a human-readable line to standard error.
 func (c *Env) Note(format string, args ...any) {
 	fmt.Fprintln(c.Stderr, Visible(fmt.Sprintf(format, args...)))
 }
 
-// Print writes v in the form that -o asks for; asTable writes it for people.
+// Print writes v in the format selected with -o. For table output it calls asTable.
 func (c *Env) Print(v any, asTable func(w io.Writer)) error {
 	if c.Form == FormTable {
 		var b bytes.Buffer
@@ -90,7 +90,7 @@ func (c *Env) Print(v any, asTable func(w io.Writer)) error {
 	return err
 }
 
-// ToYAML rewrites JSON, which is YAML of another style, in the style people know.
+// ToYAML converts JSON to block-style YAML.
 func ToYAML(b []byte) ([]byte, error) {
 	var n yaml.Node
 	if err := yaml.Unmarshal(b, &n); err != nil {
@@ -113,13 +113,13 @@ func block(n *yaml.Node) {
 	}
 }
 
-// A Grid is a table for people: a line of column names, then the rows.
+// A Grid is a text table with a header row.
 type Grid struct {
 	Names  []string
 	Rows   [][]string
-	Right  []int // columns of numbers
+	Right  []int // indexes of right-aligned columns
 	Footer []string
-	Whole  bool // the last column is for reading, however long
+	Whole  bool // do not truncate the last column
 }
 
 // Columns returns an empty table with the given column names.
@@ -169,11 +169,10 @@ func cells(list []string) table.Row {
 	return row
 }
 
-// maxCell bounds a cell of a table, in characters.
+// maxCell is the maximum length of a table cell, in characters.
 const maxCell = 60
 
-// Cell shows a value in a table: one line, without anything that could steer the
-// terminal, and not endlessly long.
+// Cell formats a value for a table: one line, sanitized by [Sanitize] and truncated to 60 characters.
 func Cell(v any) string {
 	s := strings.TrimSpace(Visible(fmt.Sprint(v)))
 	if r := []rune(s); len(r) > maxCell {
@@ -182,8 +181,8 @@ func Cell(v any) string {
 	return s
 }
 
-// Visible replaces what is not seen: line breaks by blanks, control and format
-// characters (escape sequences, changes of direction) by U+FFFD.
+// Sanitize makes s safe to print on a terminal. It replaces line breaks and tabs with spaces, and control
+// and format characters (escape sequences, bidirectional overrides) with U+FFFD.
 func Visible(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -196,7 +195,8 @@ func Visible(s string) string {
 	}, s)
 }
 
-// PrintInvitation writes the link for who is to pass it on, or whom it was sent to.
+// PrintInvitation returns a function that writes the invitation link, or the recipient if the link was
+// emailed.
 func PrintInvitation(cl *client.Client, in api.Invitation) func(io.Writer) {
 	return func(w io.Writer) {
 		if in.SentTo != "" {
@@ -207,7 +207,7 @@ func PrintInvitation(cl *client.Client, in api.Invitation) func(io.Writer) {
 	}
 }
 
-// ItemGrid shows fields of records; "id" is the record's own.
+// ItemGrid returns a table with the given fields of the records. The field "id" is the record ID.
 func ItemGrid(items []api.Item, fields []string) *Grid {
 	g := Columns(fields...)
 	for i := range items {
@@ -222,7 +222,7 @@ func ItemGrid(items []api.Item, fields []string) *Grid {
 	return g
 }
 
-// Count says how many there are of what has a regular plural.
+// Count formats n with a noun that has a regular plural: "1 record", "2 records".
 func Count(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
@@ -230,7 +230,7 @@ func Count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// Size says a number of bytes for people.
+// Size formats a number of bytes with a binary unit, such as "1.5 MiB".
 func Size(n int64) string {
 	switch {
 	case n < 1<<10:

@@ -22,7 +22,7 @@ func TestMoneyText(t *testing.T) {
 	}
 }
 
-// What data holds must not steer the terminal that shows it.
+// Record data must not be able to inject terminal escape sequences.
 func TestTablesAreInert(t *testing.T) {
 	for in, want := range map[string]string{
 		"a\x1b[31mb": "a\ufffd[31mb", "a\nb\tc": "a b c", "\u202eevil": "\ufffdevil", "\u009b31m": "\ufffd31m", " é ": "é",

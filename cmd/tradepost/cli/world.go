@@ -7,30 +7,31 @@ import (
 	"time"
 )
 
-// A World is what a command sees of the process it runs in.
+// A World gives a command access to its process: streams, environment, clock and files.
 type World struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	StdinTTY       bool                   // a person can answer questions
-	Hidden         func() (string, error) // what he types, without showing it
-	StdoutTTY      bool                   // a live view can be drawn
-	StderrTTY      bool                   // a person watches
+	StdinTTY       bool                   // standard input is a terminal, so prompts are possible
+	Hidden         func() (string, error) // reads a line without echoing it
+	StdoutTTY      bool                   // standard output is a terminal, so a live view is possible
+	StderrTTY      bool                   // standard error is a terminal, so progress can be shown
 	Lookup         func(variable string) (string, bool)
+	ConfigDir      func() (string, error) // the user's configuration directory; nil if there is none
 	Now            func() time.Time
 
-	Open      func(name string) (File, error) // to read
-	Create    func(name string) (File, error) // empty, to write
+	Open      func(name string) (File, error) // opens for reading
+	Create    func(name string) (File, error) // creates or truncates for writing
 	ReadFile  func(name string) ([]byte, error)
 	Remove    func(name string) error
 	MkdirAll  func(name string, mode fs.FileMode) error
-	WriteFile func(name string, content []byte, mode fs.FileMode) error // for what others must read
-	Exit      func(code int)                                            // at once: of a node that must not go on
+	WriteFile func(name string, content []byte, mode fs.FileMode) error // for files that other users must be able to read
+	Exit      func(code int)                                            // exits immediately, when a node must not continue
 
-	Restartable func(context.Context) error // why restart would fail; nil: the process is not this command's alone
-	Restart     func() error                // puts the program on the disk in the place of this process
+	Restartable func(context.Context) error // reports why Restart would fail; nil if the command does not own the process
+	Restart     func() error                // replaces this process with the binary on disk
 }
 
-// A File is an *os.File, or what stands for one in a test.
+// A File is an *os.File or a test substitute.
 type File interface {
 	io.Reader
 	io.Writer

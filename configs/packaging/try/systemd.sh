@@ -40,7 +40,7 @@ echo "== the five commands of docs/operate.md"
 install -d -o tradepost /var/backups/tradepost
 age-keygen -o /backup.key
 echo "backup: {target: /var/backups/tradepost, recipients: [$(age-keygen -y /backup.key)]}" >>$TRADEPOST_CONFIG
-tp preflight
+tp node preflight
 tp init --site hq
 mkdir /etc/systemd/system/tradepost.service.d
 printf '[Service]\nWatchdogSec=10\nTimeoutAbortSec=1\n' >/etc/systemd/system/tradepost.service.d/impatient.conf

@@ -1,85 +1,227 @@
 package sample
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
+	"time"
+	_ "time/tzdata" // the host may have no time zone database
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// An item is a product on the price list.
-type item struct {
-	id    crm.RecordID
-	code  string
-	name  string
-	cents int64 // price in euro cents
+// actor is the author of the records of a Company, except for messages.
+const actor = "sample"
+
+// historyDays is how far back a Company's orders go. It exceeds a year so that
+// reports on the last 12 months are full.
+const historyDays = 400
+
+// A Company is the demo data set: a wholesaler with 13 months of history and work
+// in progress in every state. The number of records is proportional to the number
+// of accounts. With 30 accounts per site, every site has records in every state.
+//
+// Requests set only what a user would enter and leave totals, balances, shipped
+// quantities and deadlines for the cluster to derive. They backdate created_at, so
+// only a master accepts them.
+type Company struct {
+	seed       uint64
+	accounts   int
+	headOffice string
+	now        time.Time
+	branches   []*branch
+	products   []product
 }
 
-type family struct {
-	name, code, unit, pack string
-	items                  []listed
+// A branch is a Site with its local conventions and staff.
+type branch struct {
+	Site
+	country *country
+	now     time.Time // in the site's time zone
+	domain  string
+	manager User
+	reps    []User // sales representatives other than Salesperson
+	agent   User   // customer service
 }
 
-type listed struct {
-	name  string
-	cents int64
+// NewCompany returns a company whose accounts are assigned to the sites in turn.
+// [Salesperson] works at the first site, and [Admin] at the site named headOffice.
+// Dates are relative to now, which must not be later than the masters' clock.
+// NewCompany fails if there are no sites.
+func NewCompany(seed uint64, accounts int, sites []Site, headOffice string, now time.Time) (*Company, error) {
+	if len(sites) == 0 {
+		return nil, errors.New("the sample company needs at least one site")
+	}
+	r := newRandom(seed, sharedStream)
+	c := &Company{seed: seed, accounts: accounts, headOffice: headOffice, now: now, products: newProducts(r)}
+	domains := map[string]bool{}
+	for i, s := range sites {
+		b := &branch{Site: s, country: localCountry(s)}
+		zone, err := time.LoadLocation(b.country.zone)
+		if err != nil {
+			return nil, fmt.Errorf("site %s: %w", s.Name, err)
+		}
+		b.now, b.City = now.In(zone), cmp.Or(s.City, b.country.cityList[0])
+		label := slug(s.Name)
+		if label == "" || domains[label] {
+			label += "site" + strconv.Itoa(i+1)
+		}
+		domains[label], b.domain = true, label+".tradepost.example"
+		var staff []User
+		for _, p := range r.colleagues(b.country, 4) {
+			staff = append(staff, newUser(p.fullName(b.country), p.email(b.domain)))
+		}
+		b.manager, b.agent, b.reps = staff[0], staff[1], staff[2:]
+		c.branches = append(c.branches, b)
+	}
+	return c, nil
 }
 
-// priceList is what the company sells. Earlier families sell more.
-var priceList = []family{
-	{"Office supplies", "OF", "box", "1 box", []listed{{"Copy paper A4", 2490}, {"Ballpoint pens", 1290}, {"Ring binders", 1850}, {"Envelopes C5", 1640},
-		{"Staplers", 940}, {"Whiteboard markers", 1120}, {"Notebooks ruled", 2180}, {"Toner black", 7990}}},
-	{"Packaging", "PK", "pallet", "500 pieces", []listed{{"Cardboard boxes M", 18900}, {"Cardboard boxes L", 24900}, {"Stretch film", 9900}, {"Packing tape", 3490},
-		{"Bubble wrap", 4290}, {"Pallet labels", 2590}, {"Shipping tubes", 6790}}},
-	{"Cleaning", "CL", "case", "12 bottles", []listed{{"Floor cleaner", 3890}, {"Hand soap", 2690}, {"Paper towels", 4490}, {"Glass cleaner", 2890},
-		{"Bin liners", 1990}, {"Mop set", 5490}}},
-	{"Tools", "TL", "piece", "1 piece", []listed{{"Cordless drill", 12900}, {"Screwdriver set", 3450}, {"Tape measure 8 m", 1290}, {"Socket set", 8900},
-		{"Work lamp", 5990}, {"Spirit level", 2790}, {"Angle grinder", 9490}}},
-	{"Safety", "SF", "pair", "1 pair", []listed{{"Work gloves", 790}, {"Safety shoes", 6990}, {"Ear defenders", 1890}, {"Hard hat", 1590}, {"High-visibility vest", 690},
-		{"First-aid kit", 3990}}},
-	{"Furniture", "FU", "piece", "1 piece", []listed{{"Desk 160 cm", 28900}, {"Office chair", 19900}, {"Steel shelf", 11900}, {"Filing cabinet", 23900},
-		{"Meeting table", 64900}, {"Locker", 15900}}},
+// Accounts yields the requests of one account at a time. Apply the requests of
+// [Company.Shared] first, and those of each account in order. Different accounts
+// can be applied concurrently.
+func (c *Company) Accounts() iter.Seq[[]crm.Request] {
+	return func(yield func([]crm.Request) bool) {
+		// Documents are numbered in date order, so a first pass counts them by day.
+		numbers := documentNumbers{}
+		c.generate(numbers, func(*account) bool { return true })
+		numbers.accumulate()
+		c.generate(numbers, func(a *account) bool { return yield(a.requests()) })
+	}
 }
 
-func (m *maker) items() []item {
-	var out []item
-	for _, f := range priceList {
-		for i, l := range f.items {
-			out = append(out, item{id: m.newID(), code: f.code + "-" + strconv.Itoa(101+i), name: l.name, cents: l.cents})
+func (c *Company) generate(numbers documentNumbers, yield func(*account) bool) {
+	turns := map[rotation]int{}
+	for i := range c.accounts {
+		a := &account{random: newRandom(c.seed, uint64(i)), branch: c.branches[i%len(c.branches)], company: c, numbers: numbers, turns: turns, index: i}
+		a.generate()
+		if !yield(a) {
+			return
 		}
 	}
-	return out
 }
 
-func (d *Data) productOps() []crm.Op {
-	m := d.draw(shared - 1)
-	var ops []crm.Op
-	for _, f := range priceList {
-		for range f.items {
-			p := d.products[len(ops)]
-			ops = append(ops, d.sheets.product.create(p.id,
-				cell{"code", crm.TextValue(p.code)}, cell{"name", crm.TextValue(p.name)}, cell{"family", crm.ChoiceValue(f.name)},
-				cell{"unit_price", crm.DecimalValue(p.cents, 2, "EUR")}, cell{"unit", crm.TextValue(f.unit)}, cell{"quantity_per_unit", crm.TextValue(f.pack)},
-				cell{"active", crm.BoolValue(true)}, cell{"units_in_stock", crm.IntegerValue(int64(m.n(0, 900)))},
-				cell{"cost", crm.DecimalValue(p.cents*int64(m.n(52, 71))/100, 2, "EUR")}))
+// A rotation identifies a list of scenarios that a site or user goes through in
+// order. Unlike random choice, this covers every scenario with few accounts.
+type rotation struct{ list, holder string }
+
+// next returns the holder's next scenario from the named list.
+func next[T any](a *account, name, holder string, scenarios []T) T {
+	key := rotation{name, holder}
+	a.turns[key]++
+	return scenarios[(a.turns[key]-1)%len(scenarios)]
+}
+
+// documentNumbers holds the last number issued for each series and day.
+type documentNumbers map[seriesDay]int64
+
+type seriesDay struct {
+	series string
+	day    int64
+}
+
+// issue returns the number of a new document of the entity, in the masters'
+// series. The masters continue after the highest number.
+func (n documentNumbers) issue(entity crm.EntityID, on time.Time) crm.Value {
+	key := seriesDay{builtIn().EntityByID(entity).Field("number").Series, crm.DateValue(on).Int()}
+	n[key]++
+	return crm.DocumentNumber(key.series, n[key])
+}
+
+// accumulate replaces each day's count with the total of the earlier days, so
+// that issuing the same documents again numbers them consecutively by date.
+func (n documentNumbers) accumulate() {
+	totals := map[string]int64{}
+	for _, key := range slices.SortedFunc(maps.Keys(n), func(a, b seriesDay) int { return cmp.Compare(a.day, b.day) }) {
+		n[key], totals[key.series] = totals[key.series], totals[key.series]+n[key]
+	}
+}
+
+// daysAgo returns a random time during office hours n days ago, or on the
+// preceding Friday if that is an earlier weekend. It is never in the future.
+func (a *account) daysAgo(n int) time.Time {
+	t := a.officeTime(-n)
+	for n > 0 && isWeekend(t) {
+		t = t.AddDate(0, 0, -1)
+	}
+	return a.past(t)
+}
+
+// daysAhead returns a random time during office hours in n days, or on the
+// following Monday if that is a weekend.
+func (a *account) daysAhead(n int) time.Time { return weekday(a.officeTime(n)) }
+
+// officeTime returns a random quarter hour from 09:00 to 16:45 in n days.
+func (a *account) officeTime(n int) time.Time {
+	y, m, d := a.now.Date()
+	return time.Date(y, m, d+n, a.between(9, 16), 15*a.between(0, 3), 0, 0, a.now.Location())
+}
+
+// after returns a weekday about lo to hi days after t. It is never in the future.
+func (a *account) after(t time.Time, lo, hi int) time.Time {
+	return a.past(weekday(t.AddDate(0, 0, a.between(lo, hi))))
+}
+
+// past returns the earlier of t and now.
+func (b *branch) past(t time.Time) time.Time {
+	if t.After(b.now) {
+		return b.now
+	}
+	return t
+}
+
+func isWeekend(t time.Time) bool { return t.Weekday() == time.Saturday || t.Weekday() == time.Sunday }
+
+// weekday returns t, or the following Monday if t is on a weekend.
+func weekday(t time.Time) time.Time {
+	for isWeekend(t) {
+		t = t.AddDate(0, 0, 1)
+	}
+	return t
+}
+
+// phone returns the landline or mobile number with the given serial. Serials map
+// to distinct numbers until the pattern runs out of digits.
+func phone(field, pattern string, serial int) cell {
+	b, n := []byte(pattern), serial*37+113 // 37 is coprime to every power of 10
+	for i := len(b) - 1; i >= 0; i-- {
+		if b[i] == '#' {
+			b[i], n = byte('0'+n%10), n/10
 		}
 	}
-	return ops
+	return cell{field, crm.PhoneValue(string(b))}
 }
 
-// userOps creates the people of the i-th site. Their surnames differ, and so do
-// their mail addresses.
-func (d *Data) userOps(i int) []crm.Op {
-	m, b := d.draw(shared-2-uint64(i)), &d.sites[i]
-	c, titles := b.country, [...]string{"Branch manager", "Sales representative", "Customer service"}
-	first := m.rand.IntN(len(c.surnameList))
-	var ops []crm.Op
-	for n, id := range b.users {
-		p := m.person(c)
-		p.surname(c, (first+n)%len(c.surnameList))
-		ops = append(ops, d.sheets.user.create(id,
-			cell{"email", crm.EmailValue(p.mail(b.domain + ".tradepost.example"))}, cell{"name", crm.TextValue(p.shown(c))}, cell{"active", crm.BoolValue(true)},
-			cell{"site", crm.TextValue(b.Name)}, cell{"title", crm.TextValue(titles[n])}, cell{"time_zone", crm.TextValue(c.zone)},
-			cell{"locale", crm.TextValue(c.locale)}, cell{"phone", crm.PhoneValue(m.digits(c.mobile))}))
+// Company names are invented from a prefix and a suffix.
+var (
+	namePrefixes = strings.Fields(`Alder Amber Arden Ash Bel Birch Bram Bren Cal Carra Cedar Clar Cor Dal Dun Elm Ever Fair Fen Gal Glen Hal Har Haw
+		Iver Jas Kel Kin Lan Lark Lin Mar Mel Mon Nor Oak Orin Pel Pen Quen Ral Red Ros Sel Sil Stan Tal Thorn Tor Val Ver Wes Win`)
+	nameSuffixes = strings.Fields(`ara avia bourne brook bury cott crest dale dora ento field ford gate haven holt ion isa land mere mont ora ovia
+		port ridge rix sana stead tera ton vale vane via wick wood worth`)
+)
+
+// companyName returns the distinctive part of the name with the given serial.
+// Distinct serials have distinct names, so no two companies look like duplicates.
+func (c *Company) companyName(serial int) string {
+	// The list lengths (53 and 35) are coprime, so every pair occurs once per cycle.
+	cycle := len(namePrefixes) * len(nameSuffixes)
+	n := (serial + int(c.seed%uint64(cycle))) * 11
+	name := namePrefixes[n%len(namePrefixes)] + nameSuffixes[n%len(nameSuffixes)]
+	if serial >= cycle {
+		name += " " + strconv.Itoa(1+serial/cycle)
 	}
-	return ops
+	return name
 }
+
+// sharedID returns the ID of the named record that Shared creates.
+func sharedID(entity crm.EntityID, name string) crm.RecordID {
+	return crm.RecordID{}.Derive("sample " + builtIn().EntityByID(entity).Name + " " + name)
+}
+
+func queueID(name string) crm.RecordID { return sharedID(catalog.Queue, name) }

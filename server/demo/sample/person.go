@@ -6,53 +6,72 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A person has a name that is common in a country.
+// A person is a name that is common in a country.
 type person struct {
-	woman       bool
+	female      bool
 	first, last word
 }
 
-func (m *maker) person(c *country) person {
-	p := person{woman: m.chance(50)}
-	if p.woman {
-		p.first = pick(m, c.womenList)
+// jobs are the positions of contacts and leads.
+var jobs = []struct{ title, department string }{{"Managing director", "Management"}, {"Head of purchasing", "Purchasing"}, {"Buyer", "Purchasing"},
+	{"Office manager", "Administration"}, {"Accountant", "Finance"}, {"Warehouse manager", "Logistics"}, {"Site manager", "Operations"}}
+
+var leadSources = []string{"Web", "Phone Inquiry", "Trade Show", "Partner Referral", "Word of mouth", "Purchased List"}
+
+func (r *random) person(c *country) person {
+	p := person{female: r.chance(50)}
+	if p.female {
+		p.first = pick(r, c.femaleNameList)
 	} else {
-		p.first = pick(m, c.menList)
+		p.first = pick(r, c.maleNameList)
 	}
-	p.surname(c, m.rand.IntN(len(c.surnameList)))
+	p.setSurname(c, r.rand.IntN(len(c.surnameList)))
 	return p
 }
 
-func (p *person) surname(c *country, i int) {
+// colleagues returns n people with distinct surnames, so that their email
+// addresses are distinct too.
+func (r *random) colleagues(c *country, n int) []person {
+	people := make([]person, n)
+	for i, surname := range r.rand.Perm(len(c.surnameList))[:n] {
+		people[i] = r.person(c)
+		people[i].setSurname(c, surname)
+	}
+	return people
+}
+
+func (p *person) setSurname(c *country, i int) {
 	p.last = c.surnameList[i]
-	if p.woman {
-		p.last = c.womensList[i]
+	if p.female {
+		p.last = c.femaleSurnameList[i]
 	}
 }
 
-// shown returns the whole name in the order of the country.
-func (p *person) shown(c *country) string {
+// fullName returns the name in the order that is usual in the country.
+func (p *person) fullName(c *country) string {
 	if c.familyFirst {
 		return p.last.native + " " + p.first.native
 	}
 	return p.first.native + " " + p.last.native
 }
 
-func (p *person) mail(domain string) string { return p.first.ascii + "." + p.last.ascii + "@" + domain }
+func (p *person) email(domain string) string {
+	return p.first.ascii + "." + p.last.ascii + "@" + domain
+}
 
 func (p *person) salutation(c *country) string {
-	if p.woman {
+	if p.female {
 		return c.salutations[0]
 	}
 	return c.salutations[1]
 }
 
-func (m *maker) newAddress(c *country, city string) crm.Value {
-	street, number := pick(m, c.streetList), strconv.Itoa(m.n(1, 180))
+func (r *random) randomAddress(c *country, city string) crm.Value {
+	street, number := pick(r, c.streetList), strconv.Itoa(r.between(1, 180))
 	if c.numberFirst {
 		street = number + " " + street
 	} else {
 		street += " " + number
 	}
-	return crm.AddressValue(crm.PostalAddress{Street: street, City: city, PostalCode: m.digits(c.postal), Country: c.name})
+	return crm.AddressValue(crm.PostalAddress{Street: street, City: city, PostalCode: r.digits(c.postal), Country: c.name})
 }

@@ -1,4 +1,4 @@
-# The {{.Role}} of {{.Node.Site}}. `tradepost config schema` shows what else can be said.
+# The {{.Role}} of {{.Node.Site}}. `tradepost node config schema` shows what else can be said.
 dir: {{.Dir}}
 city: {{printf "%q" .Node.City}}
 {{- if .Node.URL}}

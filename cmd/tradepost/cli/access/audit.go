@@ -25,29 +25,27 @@ import (
 )
 
 func auditCommand(c *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "audit", Short: "Who saw, changed or exported what at a node",
-		Long: `Each node keeps a record of who saw, changed, exported or was refused what there. These
-commands read it in the node's directory, or in a copy of that; the node may run.
-docs/audit.md says what is in it and what it proves.`}
+	cmd := &cobra.Command{Use: "audit", Short: "Query and verify the audit log",
+		Long: `Query and verify the audit log. Each node logs who read, changed or exported records
+there, and every request that it denied.
+
+These commands read the log from the node's data directory, or from a copy of it. The node
+can keep running. See docs/audit.md for what the log contains and what it proves.`}
 	cli.Grouped(cmd, auditQuery(c), auditExport(c), auditVerify(c), auditProve(c), auditCosign(c))
 	return cmd
 }
 
-// auditDir has the flag --dir, and returns the directory of a node.
+// auditDir adds --dir to cmd. The returned function gives the data directory once cmd runs.
 func auditDir(c *cli.Env, cmd *cobra.Command) func() string {
-	dir := cmd.Flags().String("dir", "", "directory of the node (default: $TRADEPOST_DIR or ./tradepost-data)")
-	return func() string {
-		if *dir != "" {
-			return *dir
-		}
-		if dir, ok := c.Lookup("TRADEPOST_DIR"); ok {
-			return dir
-		}
-		return "tradepost-data"
+	dir := cmd.Flags().String("dir", "", "data directory of the node (default: from TRADEPOST_DIR or TRADEPOST_CONFIG, or ./tradepost-data)")
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		*dir, err = c.DataDir(*dir)
+		return err
 	}
+	return func() string { return *dir }
 }
 
-// auditFlags ask for some of the entries.
+// auditFlags holds the flags that filter audit log entries.
 type auditFlags struct {
 	q                    audit.Query
 	record, since, until string
@@ -55,13 +53,13 @@ type auditFlags struct {
 
 func (a *auditFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&a.q.Actor, "actor", "", "who")
-	f.StringVar(&a.record, "record", "", "id of a record that was seen or changed")
-	f.StringVar(&a.q.Entity, "entity", "", "of what kind the records were")
-	f.StringVar(&a.q.Action, "action", "", "what was done: list, open, export, account.patch; account stands for all that changed one")
-	f.StringVar(&a.q.Outcome, "outcome", "", "code of a refusal, such as forbidden; any: whatever was refused")
-	f.StringVar(&a.since, "since", "", "from this day or time on, as 2026-03-02 or 2026-03-02T15:04:05Z")
-	f.StringVar(&a.until, "until", "", "before this day or time")
+	f.StringVar(&a.q.Actor, "actor", "", "filter by user or service account")
+	f.StringVar(&a.record, "record", "", "filter by the ID of a record that was read or changed")
+	f.StringVar(&a.q.Entity, "entity", "", "filter by entity")
+	f.StringVar(&a.q.Action, "action", "", "filter by action, such as list, open, export or account.patch; an entity name matches every change to it")
+	f.StringVar(&a.q.Outcome, "outcome", "", `filter by error code, such as forbidden; "any" matches every denied request`)
+	f.StringVar(&a.since, "since", "", "include entries from this date or time, such as 2026-03-02 or 2026-03-02T15:04:05Z")
+	f.StringVar(&a.until, "until", "", "include entries before this date or time")
 }
 
 func (a *auditFlags) query() (audit.Query, error) {
@@ -82,13 +80,13 @@ func (a *auditFlags) query() (audit.Query, error) {
 			*t.into, err = time.Parse(time.RFC3339, t.text)
 		}
 		if err != nil {
-			return a.q, cli.Usage(t.flag, "%q is no day and no time, such as 2026-03-02 or 2026-03-02T15:04:05Z", t.text)
+			return a.q, cli.Usage(t.flag, "invalid date or time %q; use a format such as 2026-03-02 or 2026-03-02T15:04:05Z", t.text)
 		}
 	}
 	return a.q, nil
 }
 
-// An auditText is an entry with its number, which proves and findings name.
+// An auditText is an entry with its number, by which proofs and verification errors refer to it.
 type auditText struct {
 	Number int64           `json:"number"`
 	Entry  json.RawMessage `json:"entry"`
@@ -98,23 +96,23 @@ func auditQuery(c *cli.Env) *cobra.Command {
 	var a auditFlags
 	var limit int
 	cmd := &cobra.Command{
-		Use: "query", Short: "Who did it, or what somebody did", Args: cli.Want(),
-		Long: `Show the newest entries that all flags fit, the oldest of them first. An edit has an
-entry of its own before it is made, and the request that asked for it has one more.`,
+		Use: "query", Short: "Search the audit log", Args: cli.Want(),
+		Long: `Show the most recent entries that match all filters, oldest first. An edit has two
+entries: one written before the edit is made, and one for the request.`,
 		Example: `  tradepost audit query --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab
   tradepost audit query --actor ana@example.com --since 2026-03-02 --action export
   tradepost audit query --outcome any`,
 	}
 	dir := auditDir(c, cmd)
 	a.register(cmd)
-	cmd.Flags().IntVar(&limit, "limit", 100, "at most so many")
+	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of entries to show")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		q, err := a.query()
 		if err != nil {
 			return err
 		}
 		if limit < 1 {
-			return cli.Usage("--limit", "%d is no number of entries to show", limit)
+			return cli.Usage("--limit", "must be at least 1, got %d", limit)
 		}
 		var items []auditText
 		var rows [][]any
@@ -150,9 +148,9 @@ entry of its own before it is made, and the request that asked for it has one mo
 func auditExport(c *cli.Env) *cobra.Command {
 	var a auditFlags
 	cmd := &cobra.Command{
-		Use: "export", Short: "Write entries as JSON lines, for another system", Args: cli.Want(),
-		Long: `Write the entries that all flags fit, each on a line, as they are in the log: the hash
-of a line is that of its leaf in the log's Merkle tree.`,
+		Use: "export", Short: "Export audit log entries as JSON Lines", Args: cli.Want(),
+		Long: `Write the entries that match all filters to standard output, one per line, exactly as they
+are stored. The hash of a line is the hash of its leaf in the log's Merkle tree.`,
 		Example: `  tradepost audit export --since 2026-03-02 > march.jsonl`,
 	}
 	dir := auditDir(c, cmd)
@@ -176,29 +174,29 @@ of a line is that of its leaf in the log's Merkle tree.`,
 	return cmd
 }
 
-// verified is what a check of a log or a proof has found.
+// verifyResult is the result of verifying a log or a proof.
 type verified struct {
 	Signer      string          `json:"signer"`
-	Entries     int64           `json:"entries"` // of the log, when it was signed if a proof was checked
-	First       int64           `json:"first"`   // the first one that was checked
+	Entries     int64           `json:"entries"` // size of the log; for a proof, its size when it was signed
+	First       int64           `json:"first"`   // first entry that was verified
 	Root        string          `json:"root"`
 	Checkpoints int             `json:"checkpoints,omitempty"`
-	Signed      *time.Time      `json:"signed,omitempty"` // of a proof
-	Entry       json.RawMessage `json:"entry,omitempty"`  // that was proved
+	Signed      *time.Time      `json:"signed,omitempty"` // proofs only: when the checkpoint was signed
+	Entry       json.RawMessage `json:"entry,omitempty"`  // proofs only: the proven entry
 	Cosigners   []cosigner      `json:"cosigners,omitempty"`
 }
 
 func (v verified) write(w io.Writer) {
-	g := cli.Columns("what", "state")
+	g := cli.Columns("property", "value")
 	g.Whole = true
-	g.Add("log of", v.Signer)
+	g.Add("signer", v.Signer)
 	if v.Signed != nil {
-		g.Add("entry", fmt.Sprintf("%d, one of %d that were signed on %s", v.First, v.Entries, v.Signed.Format("2006-01-02 15:04:05 UTC")))
-		g.Add("it says", string(v.Entry))
+		g.Add("entry", fmt.Sprintf("%d (log of %d entries, signed %s)", v.First, v.Entries, v.Signed.Format("2006-01-02 15:04:05 UTC")))
+		g.Add("content", string(v.Entry))
 		g.Add("co-signed by", cosignedBy(v.Cosigners))
 	} else {
-		g.Add("entries", fmt.Sprintf("%d to %d are what they were", v.First, v.Entries-1))
-		g.Add("heads that fit", fmt.Sprint(v.Checkpoints))
+		g.Add("entries", fmt.Sprintf("%d to %d verified", v.First, v.Entries-1))
+		g.Add("checkpoints verified", fmt.Sprint(v.Checkpoints))
 	}
 	g.Add("root", v.Root)
 	g.Render(w)
@@ -210,27 +208,28 @@ func auditVerify(c *cli.Env) *cobra.Command {
 	var heads []string
 	var told bool
 	cmd := &cobra.Command{
-		Use: "verify", Short: "Find any entry that was changed, removed, moved or cut off", Args: cli.Want(),
-		Long: `Hash the whole log again and hold it against the heads that the node has signed. The
-first entry that is not what it was is named, and what happened to it. Whoever has the
-node's key can sign another log. That is found with --told, which asks another
-node, at --addr, for the heads that it was told of, or with --head, for one that was
-noted elsewhere as this command prints it.
+		Use: "verify", Short: "Verify that the audit log has not been tampered with", Args: cli.Want(),
+		Long: `Rehash the whole log and compare it with the tree heads that the node has signed. If an
+entry was changed, removed or moved, or the log was truncated, the command reports the
+first affected entry and what happened to it.
 
-With --proof, check what tradepost audit prove has written, on any machine that has
-the cluster's ca.crt.`,
+Anyone with the node's private key can sign a forged log. To detect that, pass --published
+to fetch the tree heads that the node published from another node (--addr), or pass --head
+with an entry count and root hash that you recorded earlier.
+
+With --proof, verify a file written by "tradepost audit prove". This works on any machine
+that has the cluster's ca.crt.`,
 		Example: `  tradepost audit verify
-  tradepost audit verify --told --addr hq1.example:8400 --token-file hq.token
-  tradepost audit verify --head 1234:q83vEjRWeJq83vEjRWeJq83vEjRWeJq83vEjRWeJq80=
+  tradepost audit verify --published --addr hq1.example:8400 --token-file hq.token
   tradepost audit verify --proof entry-1234.txt --ca ca.crt`,
 	}
 	dir := auditDir(c, cmd)
 	f := cmd.Flags()
-	f.StringVar(&proof, "proof", "", "check this proof, and no log")
-	f.StringVar(&ca, "ca", "", "certificate of the cluster (default: ca.crt in the directory)")
-	f.Int64Var(&first, "first", 0, "the entries before this one were taken away on purpose")
-	f.StringArrayVar(&heads, "head", nil, "ENTRIES:ROOT that were noted elsewhere; may be repeated")
-	f.BoolVar(&told, "told", false, "hold the log against what its node has told the others in the last 60 days")
+	f.StringVar(&proof, "proof", "", "verify this proof file instead of a log")
+	f.StringVar(&ca, "ca", "", "CA certificate of the cluster (default: ca.crt in the data directory)")
+	f.Int64Var(&first, "first", 0, "first entry to verify, if earlier entries were removed on purpose")
+	f.StringArrayVar(&heads, "head", nil, "tree head recorded earlier, as ENTRIES:ROOT (repeatable)")
+	f.BoolVar(&told, "published", false, "compare the log with the tree heads that the node published in the last 60 days")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if ca == "" {
 			ca = filepath.Join(dir(), "ca.crt")
@@ -274,8 +273,8 @@ func printVerified(c *cli.Env, v verified, err error) error {
 	return c.Print(cli.One(v), v.write)
 }
 
-// toldHeads asks the node at --addr for the heads that node id has told, from the history of
-// the node's record.
+// publishedHeads returns the tree heads that node id has published. It reads them from the history of that
+// node's record at --addr.
 func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, error) {
 	cl, err := c.Client()
 	if err != nil {
@@ -287,7 +286,7 @@ func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, er
 	}
 	i := slices.IndexFunc(nodes, func(n api.NodeText) bool { return n.Node == id })
 	if i < 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "the node at --addr does not know it; ask a master of its cluster"}
+		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "unknown to the node at --addr; point --addr at a master of the same cluster"}
 	}
 	past, err := cl.History(ctx, "node", nodes[i].ID)
 	if err != nil {
@@ -302,7 +301,7 @@ func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, er
 			}
 			h, err := audit.ParseHead(text)
 			if err != nil {
-				return nil, cli.Failed("read told head", fmt.Sprintf("node %d", id), err)
+				return nil, cli.Failed("read published tree head", fmt.Sprintf("node %d", id), err)
 			}
 			if !slices.Contains(heads, h) {
 				heads = append(heads, h)
@@ -310,7 +309,7 @@ func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, er
 		}
 	}
 	if len(heads) == 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "it has told the others of no head; a node does so once an hour while it hears from the masters"}
+		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "the node has not published a tree head yet; it publishes one every hour while it is online"}
 	}
 	return heads, nil
 }
@@ -337,7 +336,8 @@ func checkProof(c *cli.Env, file string, ca *x509.Certificate) (verified, error)
 	return v, err
 }
 
-// readProof returns a proof and those who say that they have signed it, if ca vouches for them.
+// readProof parses a proof file and returns verifiers for its signers, whose certificates must be issued
+// by ca.
 func readProof(c *cli.Env, file string, ca *x509.Certificate) (*audit.Proof, note.Verifiers, error) {
 	text, err := c.ReadFile(file)
 	if err != nil {
@@ -353,22 +353,24 @@ func readProof(c *cli.Env, file string, ca *x509.Certificate) (*audit.Proof, not
 
 func auditProve(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "prove NUMBER", Short: "Write a proof that an entry was in the log", Args: cli.Want("NUMBER"),
-		Long: `Write a small text that shows to anybody who has the cluster's ca.crt that the entry was
-in the log when the node signed it. NUMBER is the one that tradepost audit query shows.
-The node signs every five minutes in which something happened. With --told, which asks
-another node at --addr, a node of another site can co-sign the proof, which then has up to
-about a megabyte.`,
+		Use: "prove NUMBER", Short: "Create an inclusion proof for an audit log entry", Args: cli.Want("NUMBER"),
+		Long: `Write a proof that an entry was in the log when the node signed it. Anyone with the
+cluster's ca.crt can verify the proof. NUMBER is the entry number from "tradepost audit
+query". The node signs its log every five minutes if there are new entries.
+
+With --published, the proof is linked to the tree heads that the node published, which are
+fetched from another node (--addr). A node at another site can then co-sign it. Such a
+proof can be up to about 1 MB.`,
 		Example: `  tradepost audit prove 1234 > entry-1234.txt
-  tradepost audit prove 1234 --told --addr hq1.example:8400 --token-file hq.token > entry-1234.txt`,
+  tradepost audit prove 1234 --published --addr hq1.example:8400 --token-file hq.token > entry-1234.txt`,
 	}
 	dir := auditDir(c, cmd)
 	var told bool
-	cmd.Flags().BoolVar(&told, "told", false, "prove, too, that it is the log of which the node has told the others in the last 60 days")
+	cmd.Flags().BoolVar(&told, "published", false, "also prove consistency with the tree heads that the node published in the last 60 days")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		number, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil {
-			return cli.Usage("NUMBER", "%q is no number of an entry", args[0])
+			return cli.Usage("NUMBER", "invalid entry number %q", args[0])
 		}
 		p, err := audit.Prove(filepath.Join(dir(), "audit"), number)
 		if err != nil {

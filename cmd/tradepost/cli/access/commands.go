@@ -10,8 +10,14 @@ import (
 
 // Commands returns the top-level commands of this group.
 func Commands(c *cli.Env) []*cobra.Command {
-	return []*cobra.Command{
-		userCommand(c), roleCommand(c), sessionCommand(c), connectorCommand(c), emergencyCommand(c), insiderCommand(c),
-		auditCommand(c), keyCommand(c), personCommand(c),
-	}
+	user, role, audit := userCommand(c), roleCommand(c), auditCommand(c)
+	user.AddCommand(sessionCommand(c), connectorCommand(c))
+	role.AddCommand(emergencyCommand(c))
+	audit.AddCommand(insiderCommand(c))
+	return []*cobra.Command{user, role, audit, personCommand(c)}
+}
+
+// Nested returns the commands that belong under another package's top-level command, by its name.
+func Nested(c *cli.Env) map[string][]*cobra.Command {
+	return map[string][]*cobra.Command{"operator": {keyCommand(c)}}
 }

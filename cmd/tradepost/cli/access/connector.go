@@ -20,23 +20,26 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-const connectorDays = 90 // that a connector lasts unless somebody says otherwise
+const connectorDays = 90 // default lifetime of a service account
 
 func connectorCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "connector", Short: "Programs that have rights and a token of their own",
-		Long: `Programs that have rights and a token of their own, such as a web shop or an ERP. Each
-may only what its roles allow, from the addresses and for the time that you give it.
-Only a master changes them; their tokens work at every node. See docs/connectors.md.`},
+	return cli.Grouped(&cobra.Command{Use: "service-account", Short: "Manage service accounts and their API keys",
+		Long: `Manage service accounts. A service account gives an integration, such as a web shop or an
+ERP system, its own API key. It is limited by its roles, its allowed IP addresses and its
+expiration date.
+
+Service accounts can be changed only on a master. Their API keys work on every node. See
+docs/connectors.md.`},
 		connectorAdd(c), connectorList(c), connectorShow(c), connectorRotate(c), connectorStop(c), connectorStart(c), connectorRemove(c))
 }
 
-// A connectorToken is what a program shows with each request; it is not told again.
+// An apiKeyText is the output of the commands that issue an API key. The key is shown only once.
 type connectorToken struct {
 	Name  string `json:"name"`
 	Token string `json:"token"`
 }
 
-// newConnectorToken makes a token here, so that no node has it before it is used.
+// newAPIKey generates an API key locally, so that no node sees it before its first use.
 func newConnectorToken() (token, hash string, err error) {
 	token, err = auth.NewBearer(rand.Reader)
 	sum := auth.HashBearer(token)
@@ -52,23 +55,23 @@ func connectorAdd(c *cli.Env) *cobra.Command {
 	var site string
 	var days, idle int
 	cmd := &cobra.Command{
-		Use: "add NAME", Short: "Add a connector, and print its token", Args: cli.Want("NAME"),
-		Long: `Add a connector, and print its token. That is a secret, which is not shown again. Give
-the connector a role of its own, which sees only what the program needs.`,
+		Use: "add NAME", Short: "Add a service account and print its API key", Args: cli.Want("NAME"),
+		Long: `Add a service account and print its API key. The key is a secret and is shown only once.
+Give the service account a dedicated role with only the permissions that it needs.`,
 		Example: `  tradepost role set erp order --read all --only number,account,order_date,total
-  tradepost connector add erp --role erp --from 10.1.0.0/16 >erp.token`,
+  tradepost user service-account add erp --role erp --from 10.1.0.0/16 >erp.token`,
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&roles, "role", nil, "a role; all of them")
-	f.StringVar(&site, "site", "", "whose territories a right of the level territory reaches")
-	f.StringSliceVar(&from, "from", nil, "a range of addresses that it may be used from, as 10.1.0.0/16; all of them (default any)")
-	f.IntVar(&days, "days", connectorDays, fmt.Sprintf("how long it lasts, at most %d", access.MaxConnectorDays))
-	f.IntVar(&idle, "idle-days", access.DefaultIdleDays, "after how many days without use a node refuses it")
+	f.StringSliceVar(&roles, "role", nil, "roles to assign (required)")
+	f.StringVar(&site, "site", "", `site whose territories the "territory" access level covers`)
+	f.StringSliceVar(&from, "from", nil, "allowed IP address ranges, such as 10.1.0.0/16 (default: any)")
+	f.IntVar(&days, "days", connectorDays, fmt.Sprintf("days until the service account expires, at most %d", access.MaxConnectorDays))
+	f.IntVar(&idle, "idle-days", access.DefaultIdleDays, "days without use after which nodes reject the API key")
 	c.CompleteFlag(cmd, "role", cli.Named("right", "role"))
 	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(roles) == 0 {
-			return cli.Usage("connector add", "say what it may do, as --role erp")
+			return cli.Usage("--role", "a role is required, such as --role erp")
 		}
 		cl, err := c.Client()
 		if err != nil {
@@ -97,14 +100,16 @@ the connector a role of its own, which sees only what the program needs.`,
 var connectorFields = []string{"name", "roles", "site", "addresses", "until", "idle_days", "active", "started"}
 
 func connectorList(c *cli.Env) *cobra.Command {
-	return cli.ListCommand(c, "connector", "List the connectors", connectorFields...)
+	cmd := cli.ListCommand(c, "connector", "List service accounts", connectorFields...)
+	cmd.Example = `  tradepost user service-account list`
+	return cmd
 }
 
-// connectorNamed finds a connector.
+// findServiceAccount returns the service account with the given name.
 func connectorNamed(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
 	page, _, err := cl.Page(ctx, "connector", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err == nil && len(page.Items) == 0 {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such connector; tradepost connector list shows them"}
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such service account; run `tradepost user service-account list`"}
 	}
 	if err != nil {
 		return api.Item{}, err
@@ -112,7 +117,7 @@ func connectorNamed(ctx context.Context, cl *client.Client, name string) (api.It
 	return page.Items[0], nil
 }
 
-// ofConnector makes a command of one connector.
+// withServiceAccount adds a NAME argument to cmd and makes it call run with that service account.
 func ofConnector(c *cli.Env, cmd *cobra.Command, run func(ctx context.Context, cl *client.Client, it api.Item) error) *cobra.Command {
 	name, _, _ := strings.Cut(cmd.Use, " ")
 	cmd.Use, cmd.Args, cmd.ValidArgsFunction = name+" NAME", cli.Want("NAME"), c.Live(cli.Named("connector", "name"))
@@ -131,11 +136,12 @@ func ofConnector(c *cli.Env, cmd *cobra.Command, run func(ctx context.Context, c
 }
 
 func connectorShow(c *cli.Env) *cobra.Command {
-	return ofConnector(c, &cobra.Command{Use: "show", Short: "Show a connector, without its token"}, func(_ context.Context, _ *client.Client, it api.Item) error {
+	cmd := &cobra.Command{Use: "show", Short: "Show a service account", Example: `  tradepost user service-account show erp`}
+	return ofConnector(c, cmd, func(_ context.Context, _ *client.Client, it api.Item) error {
 		for _, secret := range []string{"token_hash", "old_token_hash"} {
 			delete(it.Fields, secret)
 		}
-		g := cli.Columns("what", "state")
+		g := cli.Columns("field", "value")
 		for _, f := range connectorFields {
 			g.Add(f, it.Text(f))
 		}
@@ -145,10 +151,12 @@ func connectorShow(c *cli.Env) *cobra.Command {
 
 func connectorRotate(c *cli.Env) *cobra.Command {
 	grace := 24 * time.Hour
-	cmd := &cobra.Command{Use: "rotate", Short: "Print a new token; the old one is taken for a while",
-		Long: `Print a new token of a connector. The old one is taken for a day, or as long as you say,
-so that the program need not stop. If it was stolen, say --grace 0s.`}
-	cmd.Flags().DurationVar(&grace, "grace", grace, "how long the old token is taken")
+	cmd := &cobra.Command{Use: "rotate", Short: "Rotate the API key of a service account",
+		Example: `  tradepost user service-account rotate erp >erp.token
+  tradepost user service-account rotate erp --grace 0s >erp.token`,
+		Long: `Generate and print a new API key. The old key stays valid for the grace period, so that
+the integration can switch without downtime. If the old key was leaked, pass --grace 0s.`}
+	cmd.Flags().DurationVar(&grace, "grace", grace, "how long the old API key stays valid")
 	return ofConnector(c, cmd, func(ctx context.Context, cl *client.Client, it api.Item) error {
 		token, hash, err := newConnectorToken()
 		if err != nil {
@@ -167,35 +175,40 @@ so that the program need not stop. If it was stolen, say --grace 0s.`}
 }
 
 func connectorStop(c *cli.Env) *cobra.Command {
-	return ofConnector(c, &cobra.Command{Use: "stop", Short: "Refuse a connector everywhere, within seconds"}, func(ctx context.Context, cl *client.Client, it api.Item) error {
+	cmd := &cobra.Command{Use: "disable", Short: "Disable a service account on all nodes", Example: `  tradepost user service-account disable erp`}
+	return ofConnector(c, cmd, func(ctx context.Context, cl *client.Client, it api.Item) error {
 		if _, err := cl.Patch(ctx, "connector", it.ID, it.Token, api.Fields{"active": false}, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "stopped", it.Text("name"))
+		return cli.PrintDone(c, "disabled service account", it.Text("name"))
 	})
 }
 
 func connectorStart(c *cli.Env) *cobra.Command {
 	var days int
-	cmd := &cobra.Command{Use: "start", Short: "Serve a connector again that was stopped, was idle or has ended"}
-	cmd.Flags().IntVar(&days, "days", connectorDays, fmt.Sprintf("how long it lasts from now on, at most %d", access.MaxConnectorDays))
+	cmd := &cobra.Command{
+		Use: "enable", Short: "Enable a disabled, idle or expired service account",
+		Example: `  tradepost user service-account enable erp --days 30`,
+	}
+	cmd.Flags().IntVar(&days, "days", connectorDays, fmt.Sprintf("days from now until the service account expires, at most %d", access.MaxConnectorDays))
 	return ofConnector(c, cmd, func(ctx context.Context, cl *client.Client, it api.Item) error {
 		now := c.Now().UTC()
 		if _, err := cl.Patch(ctx, "connector", it.ID, it.Token, api.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "started", it.Text("name"))
+		return cli.PrintDone(c, "enabled service account", it.Text("name"))
 	})
 }
 
 func connectorRemove(c *cli.Env) *cobra.Command {
-	return ofConnector(c, &cobra.Command{Use: "remove", Short: "Remove a connector for good"}, func(ctx context.Context, cl *client.Client, it api.Item) error {
-		if err := c.Confirm("remove the connector " + it.Text("name")); err != nil {
+	cmd := &cobra.Command{Use: "remove", Short: "Remove a service account permanently", Example: `  tradepost user service-account remove erp`}
+	return ofConnector(c, cmd, func(ctx context.Context, cl *client.Client, it api.Item) error {
+		if err := c.Confirm("remove the service account " + it.Text("name")); err != nil {
 			return err
 		}
 		if _, err := cl.Delete(ctx, "connector", it.ID, it.Token, 0); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "removed", it.Text("name"))
+		return cli.PrintDone(c, "removed service account", it.Text("name"))
 	})
 }

@@ -17,7 +17,7 @@ import (
 type cosigner struct {
 	Signer   string `json:"signer"`
 	Site     string `json:"site"`
-	SameSite bool   `json:"same_site"` // as the node whose log it is
+	SameSite bool   `json:"same_site"` // at the same site as the node that owns the log
 }
 
 func cosignersOf(at audit.Checkpoint) ([]cosigner, error) {
@@ -38,26 +38,28 @@ func cosignersOf(at audit.Checkpoint) ([]cosigner, error) {
 
 func cosignedBy(all []cosigner) string {
 	if len(all) == 0 {
-		return "nobody: only the node itself has signed it"
+		return "none (signed only by the node itself)"
 	}
 	var texts []string
 	for _, c := range all {
 		where := "site " + c.Site
 		if c.SameSite {
-			where = "the same site"
+			where = "same site"
 		}
-		texts = append(texts, fmt.Sprintf("%s, of %s", c.Signer, where))
+		texts = append(texts, fmt.Sprintf("%s (%s)", c.Signer, where))
 	}
 	return strings.Join(texts, "; ")
 }
 
 func auditCosign(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "cosign FILE", Short: "Sign another node's proof as well", Args: cli.Want("FILE"),
-		Long: `Add the signature of this node to a proof that tradepost audit prove --told has written at
-another, if its log is the one of which that node has told the others. The node at --addr
-says what was told. Run it on the machine of a node of another site, whose key nobody has
-who could change the log.`,
+		Use: "cosign FILE", Short: "Co-sign an inclusion proof from another node", Args: cli.Want("FILE"),
+		Long: `Add this node's signature to a proof that another node created with "tradepost audit prove
+--published". The proof must be consistent with the tree heads that the other node
+published, which are fetched from --addr.
+
+Run this command on a node at a different site, whose private key is not available to
+anyone who could change the log.`,
 		Example: `  tradepost audit cosign entry-1234.txt > entry-1234-cosigned.txt`,
 	}
 	dir := auditDir(c, cmd)

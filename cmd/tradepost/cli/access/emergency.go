@@ -12,23 +12,24 @@ import (
 
 func emergencyCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "emergency", Short: "A role for an hour, when somebody has to help at once",
-		Long: `In an emergency somebody has another role besides his own, for an hour at most.
-Somebody else approves it; where the line is down it is there at once. All that is
-done then is marked in the record of who saw and did what, and somebody is asked to
-look at it.`,
-	}, emergencyAsk(c), turnEmergency(c, "approve", "Approve the emergency of somebody else"), turnEmergency(c, "end", "End an emergency before its time"), emergencyList(c))
+		Use: "break-glass", Short: "Manage temporary break-glass access",
+		Long: `Manage break-glass access: an extra role for up to one hour. A second person must approve
+it, unless the branch is offline, in which case it takes effect immediately.
+
+Everything done with break-glass access is flagged in the audit log, and the access is
+submitted for review.`,
+	}, emergencyAsk(c), turnEmergency(c, "approve", "Approve another user's break-glass request"), turnEmergency(c, "end", "End break-glass access early"), emergencyList(c))
 }
 
 func emergencyAsk(c *cli.Env) *cobra.Command {
 	var t api.EmergencyText
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "ask ROLE REASON", Short: "Ask for a role", Args: cli.Want("ROLE", "REASON"), ValidArgsFunction: c.Live(cli.Named("right", "role")),
-		Example: `  tradepost emergency ask service "Ana is ill, and Acme's line is down" --ticket 4711 --minutes 30`,
+		Use: "request ROLE REASON", Short: "Request break-glass access to a role", Args: cli.Want("ROLE", "REASON"), ValidArgsFunction: c.Live(cli.Named("right", "role")),
+		Example: `  tradepost role break-glass request service "Acme outage, Ana is out sick" --ticket 4711 --minutes 30`,
 	}
-	cmd.Flags().StringVar(&t.Ticket, "ticket", "", "where the case is described")
-	cmd.Flags().IntVar(&t.Minutes, "minutes", 60, "how long, 60 at most")
+	cmd.Flags().StringVar(&t.Ticket, "ticket", "", "reference to the ticket that describes the incident")
+	cmd.Flags().IntVar(&t.Minutes, "minutes", 60, "duration in minutes, at most 60")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t.Role, t.Reason = args[0], args[1]
@@ -41,7 +42,7 @@ func emergencyAsk(c *cli.Env) *cobra.Command {
 
 func turnEmergency(c *cli.Env, verb, short string) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cli.Want("ID")}
+	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cli.Want("ID"), Example: "  tradepost role break-glass " + verb + " 01890f3e-7c5a-7d2b-8e4f-0123456789ab"}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
@@ -52,15 +53,17 @@ func turnEmergency(c *cli.Env, verb, short string) *cobra.Command {
 }
 
 func emergencyList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "The last emergencies, and those that wait to be approved", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		page, _, err := api.Page(cmd.Context(), "emergency", client.Query{Sort: "-until", Limit: 50})
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.List(page.Items), cli.ItemGrid(page.Items, []string{"id", "user", "role", "until", "approved_by", "alone", "reason", "ticket"}).Render)
-	}}
+	return &cobra.Command{Use: "list", Short: "List recent and pending break-glass requests", Args: cli.Want(),
+		Example: `  tradepost role break-glass list`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			page, _, err := api.Page(cmd.Context(), "emergency", client.Query{Sort: "-until", Limit: 50})
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.List(page.Items), cli.ItemGrid(page.Items, []string{"id", "user", "role", "until", "approved_by", "alone", "reason", "ticket"}).Render)
+		}}
 }

@@ -8,37 +8,40 @@ import (
 
 func insiderCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "insider", Short: "Who sees unusually many records at a node",
-		Long: `Each node counts how many different records everybody sees in an hour. Who sees more
-than the node's quota is told of on the attention list, and at one and a half and
-twice of it held up until the hour is over. docs/insider.md tells more.`,
+		Use: "anomaly", Short: "Manage users with unusual read volume",
+		Long: `Detect unusual read volume. Each node counts the distinct records that each user reads per
+hour. A user who exceeds the node's quota raises an alert in the review queue. At 1.5
+times the quota they must re-authenticate; at 2 times they are blocked for the rest of the
+hour. See docs/insider.md.`,
 	}, insiderList(c), insiderLift(c))
 }
 
 func insiderList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "What everybody has seen at this node in this hour", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		watched, err := api.Watched(cmd.Context())
-		if err != nil {
-			return err
-		}
-		g := cli.Columns("actor", "shown", "exported", "unusual above", "state")
-		for _, a := range watched {
-			g.Add(a.Actor, a.Shown, a.Exported, a.Usual, a.State)
-		}
-		return c.Print(cli.List(watched), g.Render)
-	}}
+	return &cobra.Command{Use: "list", Short: "List each user's read volume on this node in this hour", Args: cli.Want(),
+		Example: `  tradepost audit anomaly list`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			watched, err := api.Watched(cmd.Context())
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("actor", "viewed", "exported", "baseline", "state")
+			for _, a := range watched {
+				g.Add(a.Actor, a.Shown, a.Exported, a.Usual, a.State)
+			}
+			return c.Print(cli.List(watched), g.Render)
+		}}
 }
 
 func insiderLift(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "lift EMAIL", Short: "Let somebody go on whom this node holds up", Args: cli.Want("EMAIL"),
-		Long: `Let somebody go on whom this node holds up because of all that they have seen in this
-hour. They may see as much again. Ask first what it is for.`,
-		Example: `  tradepost insider lift ana@example.com`,
+		Use: "unblock EMAIL", Short: "Unblock a user who exceeded the read quota", Args: cli.Want("EMAIL"),
+		Long: `Unblock a user who exceeded the hourly read quota on this node. The user can then read the
+same number of records again. Confirm why they need the data before you unblock them.`,
+		Example: `  tradepost audit anomaly unblock ana@example.com`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -47,7 +50,7 @@ hour. They may see as much again. Ask first what it is for.`,
 			if err := api.Lift(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return cli.PrintDone(c, "lets go on", args[0])
+			return cli.PrintDone(c, "unblocked", args[0])
 		},
 	}
 }

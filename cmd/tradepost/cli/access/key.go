@@ -10,11 +10,10 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/server"
-	"github.com/tradepost-crm/tradepost/server/config"
 )
 
 func keyCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "key", Short: "The keys of sealed fields"}, keyStatus(c), keyRotate(c), keyExport(c), keyImport(c))
+	return cli.Grouped(&cobra.Command{Use: "key", Short: "Manage field encryption keys"}, keyStatus(c), keyRotate(c), keyExport(c), keyImport(c))
 }
 
 type keysText struct {
@@ -25,49 +24,54 @@ type keysText struct {
 func printKeys(c *cli.Env, k api.KeysText) error {
 	return c.Print(keysText{cli.SchemaVersion, k}, func(w io.Writer) {
 		if !k.Ready {
-			fmt.Fprintln(w, "This node has no keys: sealed fields can be neither entered nor revealed here.")
+			fmt.Fprintln(w, "This node has no keys, so it cannot write or reveal encrypted fields.")
 		}
 		if len(k.Roots) > 0 {
-			g := cli.Columns("key", "in force from", "state")
+			g := cli.Columns("key", "active from", "state")
 			for _, r := range k.Roots {
-				state := "for older values"
+				state := "decrypt only"
 				switch {
 				case r.Current && r.Part > 0:
-					state = fmt.Sprintf("in force in %d territories", r.Part)
+					state = fmt.Sprintf("active in %d territories", r.Part)
 				case r.Current:
-					state = "in force"
+					state = "active"
 				case r.Dropped:
 					state = "dropped"
 				case r.From.After(c.Now()):
-					state = "not yet in force"
+					state = "pending"
 				}
 				g.Add(fmt.Sprintf("%08x", r.ID), r.From.UTC().Format("2006-01-02 15:04 UTC"), state)
 			}
 			g.Render(w)
 		}
-		fmt.Fprintf(w, "Records whose keys are destroyed: %d\n", k.Forgotten)
+		fmt.Fprintf(w, "Records with destroyed keys: %d\n", k.Forgotten)
 	})
 }
 
 func keyStatus(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show which keys this node has", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		k, err := api.Keys(cmd.Context())
-		if err != nil {
-			return err
-		}
-		return printKeys(c, k)
-	}}
+	return &cobra.Command{Use: "status", Short: "Show the field encryption keys on this node", Args: cli.Want(),
+		Example: `  tradepost operator key status`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			k, err := api.Keys(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return printKeys(c, k)
+		}}
 }
 
 func keyRotate(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "rotate", Short: "Make new keys, and have all values sealed anew",
-		Long: `Make new keys at a master. They are in force after two minutes, when all masters
-have them. Then the master that leads seals all values anew, in the background. The old
-keys are dropped 90 days later. Export the keys again afterwards.`,
+	return &cobra.Command{Use: "rotate", Short: "Rotate the keys and re-encrypt all values",
+		Example: `  tradepost operator key rotate`,
+		Long: `Generate new field encryption keys on a master. They become active after two minutes, when
+all masters have them. The leader then re-encrypts all values in the background. The old
+keys are dropped 90 days later.
+
+Run "tradepost operator key export" again after each rotation.`,
 		Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -83,14 +87,16 @@ keys are dropped 90 days later. Export the keys again afterwards.`,
 
 func keyExport(c *cli.Env) *cobra.Command {
 	var to string
-	cmd := &cobra.Command{Use: "export", Short: "Write all keys for a safe, encrypted for one who can open them",
-		Long: `Write all keys, encrypted for a recipient of the program age. Keep them apart from the
-backups: a backup has sealed values only, and when all masters are lost nobody opens
-these without the keys. The recipient's own key belongs into a safe, on paper.`,
+	cmd := &cobra.Command{Use: "export", Short: "Export all keys to an encrypted escrow file",
+		Long: `Write all field encryption keys to standard output, encrypted to an age public key.
+
+Backups contain only the encrypted values. If all masters are lost, those values cannot be
+decrypted without this export. Store it separately from your backups, and keep a paper
+copy of the age private key in a safe.`,
 		Example: `  age-keygen -o escrow.txt                                # prints the public key; keep escrow.txt in a safe
-  tradepost key export --to age1… >tradepost-keys.age`,
+  tradepost operator key export --to age1… >tradepost-keys.age`,
 		Args: cli.Want()}
-	cmd.Flags().StringVar(&to, "to", "", "public key of the recipient, age1…")
+	cmd.Flags().StringVar(&to, "to", "", "age public key of the recipient (age1…)")
 	if err := cmd.MarkFlagRequired("to"); err != nil {
 		panic(err)
 	}
@@ -111,14 +117,16 @@ these without the keys. The recipient's own key belongs into a safe, on paper.`,
 
 func keyImport(c *cli.Env) *cobra.Command {
 	var dir, identity string
-	cmd := &cobra.Command{Use: "import FILE", Short: "Bring exported keys back to a master that is stopped",
-		Long: `Bring the keys of an export back to the master in a directory, which must be stopped.
-The keys of records that were erased since, as far as the master's data tell, stay
-destroyed. Start the master then; the others take the keys from it.`,
-		Example: `  tradepost key import tradepost-keys.age --dir /var/lib/tradepost --identity escrow.txt`,
+	cmd := &cobra.Command{Use: "import FILE", Short: "Import exported keys into a stopped master",
+		Long: `Import keys from "tradepost operator key export" into the data directory of a stopped
+master. Keys stay destroyed for records that the master knows were erased after the
+export.
+
+Start the master afterward. The other nodes get the keys from it.`,
+		Example: `  tradepost operator key import tradepost-keys.age --dir /var/lib/tradepost --identity escrow.txt`,
 		Args:    cli.Want("FILE")}
-	cmd.Flags().StringVar(&dir, "dir", config.Default().Dir, "the master's directory")
-	cmd.Flags().StringVar(&identity, "identity", "", "file that age-keygen has written")
+	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the master (default: from TRADEPOST_DIR or TRADEPOST_CONFIG, or ./tradepost-data)")
+	cmd.Flags().StringVar(&identity, "identity", "", "age identity file, as written by age-keygen")
 	if err := cmd.MarkFlagRequired("identity"); err != nil {
 		panic(err)
 	}
@@ -130,6 +138,10 @@ destroyed. Start the master then; the others take the keys from it.`,
 		who, err := c.ReadFile(identity)
 		if err != nil {
 			return cli.Usage("--identity", "%s", cli.Reason(err))
+		}
+		dir, err := c.DataDir(dir)
+		if err != nil {
+			return err
 		}
 		if err := server.ImportKeys(dir, bytes.NewReader(escrow), bytes.NewReader(who)); err != nil {
 			return err

@@ -19,18 +19,18 @@ import (
 )
 
 func personCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "person", Short: "What is known of somebody, and how it is erased",
-		Long: `What to do when somebody asks what is known of them, or wants to be forgotten. These
-commands are for whose role may make erasures, as that of the data protection officer.
-docs/privacy.md leads through them.`},
+	return cli.Grouped(&cobra.Command{Use: "privacy", Short: "Manage data subject requests and retention",
+		Long: `Handle data subject requests: find, export or erase a person's data. These commands
+require a role that can create erasures, such as the data protection officer's. See
+docs/privacy.md.`},
 		personFind(c), personExport(c), personErase(c), personReceipt(c), personRetention(c))
 }
 
 func personFind(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "find TEXT", Short: "Find somebody by e-mail address, telephone number or name", Args: cli.Want("TEXT"),
-		Long: `List the contacts and leads that have the e-mail address, the telephone number or the
-whole name, also those in the recycle bin. A branch finds only whom it holds.`,
-		Example: `  tradepost person find anna@example.com`,
+	return &cobra.Command{Use: "find TEXT", Short: "Find a person by email address, phone number or name", Args: cli.Want("TEXT"),
+		Long: `List the contacts and leads with the given email address, phone number or full name,
+including those in the recycle bin. A branch searches only the records that it holds.`,
+		Example: `  tradepost privacy find anna@example.com`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -45,12 +45,12 @@ whole name, also those in the recycle bin. A branch finds only whom it holds.`,
 }
 
 func somebodies(list []api.Somebody) *cli.Grid {
-	g := cli.Columns("person", "name", "email", "since", "state")
+	g := cli.Columns("person", "name", "email", "created", "state")
 	g.Whole = true
 	for _, p := range list {
 		state := map[bool]string{true: "deleted"}[p.Deleted]
 		if p.Erased {
-			state = "erased but for the name"
+			state = "erased, name retained"
 		}
 		g.Add(p.Entity+":"+p.ID, p.Title, p.Email, p.Since.Local().Format(time.DateOnly), state)
 	}
@@ -59,15 +59,15 @@ func somebodies(list []api.Somebody) *cli.Grid {
 
 func personExport(c *cli.Env) *cobra.Command {
 	var to string
-	cmd := &cobra.Command{Use: "export PERSON…", Short: "Write down all that is known of somebody, for them", Args: cobra.MinimumNArgs(1),
-		Long: `Write down all that is known of somebody: what is in their own records and in those about
-them, since when and from whom, what it said before, their consents, and who has looked at
-it at this node. PERSON is what tradepost person find shows, such as contact:ID; name more
-than one if they are the same person.
+	cmd := &cobra.Command{Use: "export PERSON…", Short: "Export all data about a person", Args: cobra.MinimumNArgs(1),
+		Long: `Export all data about a person: their own records and the records about them, when and
+from whom the data was collected, previous values, consents, and who accessed the data on
+this node. PERSON is a value from "tradepost privacy find", such as contact:ID. Pass
+several if they are the same person.
 
---to writes a ZIP archive with one JSON file and tables for a spreadsheet. Look through it
-before it leaves: what is said of somebody else does not belong to the person.`,
-		Example: `  tradepost person export contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --to anna.zip`}
+With --to, write a ZIP archive with a JSON file and CSV files. Review it before you send
+it, and remove any data about other people.`,
+		Example: `  tradepost privacy export contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --to anna.zip`}
 	cmd.Flags().StringVar(&to, "to", "", "ZIP file to write")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
@@ -86,7 +86,7 @@ before it leaves: what is said of somebody else does not belong to the person.`,
 			return nil
 		}
 		return c.Print(cli.One(x), func(w io.Writer) {
-			g := cli.Columns("kind", "field", "value", "since", "from")
+			g := cli.Columns("kind", "field", "value", "collected", "source")
 			g.Whole = true
 			for _, t := range x.Records {
 				for _, f := range t.Fields {
@@ -94,19 +94,19 @@ before it leaves: what is said of somebody else does not belong to the person.`,
 				}
 			}
 			g.Render(w)
-			g = cli.Columns("seen by", "what", "times", "last")
+			g = cli.Columns("accessed by", "action", "count", "last access")
 			g.Whole = true
 			for _, l := range x.Seen {
 				g.Add(l.Actor, l.Action, l.Times, l.Last.Local().Format("2006-01-02 15:04"))
 			}
-			fmt.Fprintf(w, "\nAt %s:\n", x.Node)
+			fmt.Fprintf(w, "\nAccess log of %s:\n", x.Node)
 			g.Render(w)
 		})
 	}
 	return cmd
 }
 
-// writeExport writes the archive.
+// writeExport writes x as a ZIP archive to the path to.
 func writeExport(c *cli.Env, to string, x privacy.Export) error {
 	text, err := json.MarshalIndent(x, "", "  ")
 	if err != nil {
@@ -145,19 +145,21 @@ func writeExport(c *cli.Env, to string, x privacy.Export) error {
 
 func personErase(c *cli.Env) *cobra.Command {
 	ask, confirm := api.Forgetting{}, false
-	cmd := &cobra.Command{Use: "erase PERSON…", Short: "Show what an erasure would do, or with --confirm erase somebody in every branch", Args: cobra.MinimumNArgs(1),
-		Long: `Show record by record what an erasure of somebody would do: what is erased, what stays, why
-and until when. With --confirm do it, at a master. There is no way back.
+	cmd := &cobra.Command{Use: "erase PERSON…", Short: "Preview or perform the erasure of a person's data", Args: cobra.MinimumNArgs(1),
+		Long: `Preview the erasure of a person's data: which records would be erased, and which would be
+retained, why and until when. Pass --confirm on a master to erase the data on every node.
+This cannot be undone.
 
-Papers that the law has us keep stay, with the name and address on them, as the retention
-rules say; the masters erase those by themselves when their time is over. An open case, an
-order under way or an unpaid invoice holds an erasure back unless --force.`,
-		Example: `  tradepost person erase contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab
-  tradepost person erase contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --reason "asked by letter of 3 March" --confirm`}
+Documents that must be kept by law retain their name and address, as the retention rules
+specify. The masters erase them automatically when the retention period ends. An open
+case, an order in progress or an unpaid invoice blocks the erasure unless you pass
+--force.`,
+		Example: `  tradepost privacy erase contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab
+  tradepost privacy erase contact:01890f3e-7c5a-7d2b-8e4f-0123456789ab --reason "written request of March 3" --confirm`}
 	f := cmd.Flags()
-	f.StringVar(&ask.Reason, "reason", "", "why, without a name: it is on the receipt")
-	f.BoolVar(&ask.Force, "force", false, "also if something is under way with the person")
-	f.BoolVar(&confirm, "confirm", false, "do it")
+	f.StringVar(&ask.Reason, "reason", "", "reason to print on the receipt; do not include names")
+	f.BoolVar(&ask.Force, "force", false, "erase even if there are open cases, orders or invoices")
+	f.BoolVar(&confirm, "confirm", false, "perform the erasure instead of previewing it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ask.Of, ask.Preview = args, !confirm
 		cl, err := c.Client()
@@ -169,19 +171,19 @@ order under way or an unpaid invoice holds an erasure back unless --force.`,
 			return err
 		}
 		for _, b := range done.Blocks {
-			c.Note("Under way: %s %s: %s.", b.Entity, b.Title, b.Why)
+			c.Note("Still open: %s %s: %s.", b.Entity, b.Title, b.Why)
 		}
 		for _, a := range done.Alike {
-			c.Note("May be the same person, and stays: %s:%s %s. Name it too if it is.", a.Entity, a.ID, a.Title)
+			c.Note("Possible match, not included: %s:%s %s. Add it to the command if it is the same person.", a.Entity, a.ID, a.Title)
 		}
 		for _, id := range done.Erasures {
-			c.Note("Done. tradepost person receipt %s says which nodes have forgotten.", id)
+			c.Note("Erased. Run `tradepost privacy receipt %s` to see which nodes have confirmed.", id)
 		}
 		if !confirm {
-			c.Note("Nothing is erased yet; --confirm does it.")
+			c.Note("This was a preview. Pass --confirm to erase the data.")
 		}
 		return c.Print(cli.One(done), func(w io.Writer) {
-			g := cli.Columns("record", "title", "becomes", "until", "because")
+			g := cli.Columns("record", "title", "outcome", "until", "reason")
 			g.Whole = true
 			for _, r := range done.Records {
 				g.Add(r.Entity+":"+r.ID, r.Title, r.Fate, r.Until, r.Why)
@@ -194,22 +196,22 @@ order under way or an unpaid invoice holds an erasure back unless --force.`,
 
 func personReceipt(c *cli.Env) *cobra.Command {
 	var verify, ca string
-	cmd := &cobra.Command{Use: "receipt [ERASURE]", Short: "Print which nodes have forgotten somebody, signed", Args: cli.Want("[ERASURE]"),
-		Long: `Print the receipt of an erasure: each node that was there, when it has said that it has
-none of it any more, who has yet to say so, and what stays until when. The node that gives it
-signs it. It names nobody who was erased.
+	cmd := &cobra.Command{Use: "receipt [ERASURE]", Short: "Print or verify the signed receipt of an erasure", Args: cli.Want("[ERASURE]"),
+		Long: `Print the receipt of an erasure, signed by the node that issues it. The receipt lists when
+each node confirmed the erasure, which nodes are still pending, and what is retained until
+when. It does not name the erased person.
 
-With --verify check a receipt on any machine that has the cluster's ca.crt.`,
-		Example: `  tradepost person receipt 01890f3e-7c5a-7d2b-8e4f-0123456789ab >receipt.txt
-  tradepost person receipt --verify receipt.txt --ca ca.crt`}
-	cmd.Flags().StringVar(&verify, "verify", "", "check this receipt, and ask no node")
-	cmd.Flags().StringVar(&ca, "ca", "ca.crt", "certificate of the cluster")
+With --verify, check a receipt on any machine that has the cluster's ca.crt.`,
+		Example: `  tradepost privacy receipt 01890f3e-7c5a-7d2b-8e4f-0123456789ab >receipt.txt
+  tradepost privacy receipt --verify receipt.txt --ca ca.crt`}
+	cmd.Flags().StringVar(&verify, "verify", "", "verify this receipt file without contacting a node")
+	cmd.Flags().StringVar(&ca, "ca", "ca.crt", "CA certificate of the cluster")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if verify != "" {
 			return verifyReceipt(c, verify, ca)
 		}
 		if len(args) == 0 {
-			return cli.Usage("ERASURE", "say whose receipt; tradepost record list erasure shows all erasures")
+			return cli.Usage("ERASURE", "an erasure ID is required; run `tradepost record list erasure` to find it")
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -250,11 +252,13 @@ func verifyReceipt(c *cli.Env, file, ca string) error {
 }
 
 func personRetention(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "retention", Short: "Show what each retention rule would do now", Args: cli.Want(),
-		Long: `Show for each retention rule how many records are older than it says, how many of these
-another rule keeps, and the first of them, whether the rule is on or not. The masters carry
-out those that are on. Rules are records: tradepost record edit retention_rule ID active=true
-switches one on.`,
+	return &cobra.Command{Use: "retention", Short: "Preview the effect of each retention rule", Args: cli.Want(),
+		Example: `  tradepost privacy retention`,
+		Long: `For each retention rule, active or not, show how many records are past its retention
+period, how many of those another rule retains, and some examples. The masters enforce
+only active rules.
+
+To activate a rule, run "tradepost record update retention_rule ID active=true".`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -265,7 +269,7 @@ switches one on.`,
 				return err
 			}
 			return c.Print(cli.List(due.Items), func(w io.Writer) {
-				g := cli.Columns("rule", "entity", "action", "on", "records", "held", "such as")
+				g := cli.Columns("rule", "entity", "action", "active", "records", "retained", "examples")
 				g.Whole = true
 				for _, d := range due.Items {
 					var such []string

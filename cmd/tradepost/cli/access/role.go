@@ -14,21 +14,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// rightLevels and rightActions are what a right says.
+// A permission assigns one of accessLevels to each of permissionActions.
 var (
 	rightLevels  = []string{"none", "own", "team", "territory", "all"}
 	rightActions = []string{"read", "create", "edit", "delete", "export", "reveal"}
 )
 
 func roleCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "role", Short: "What people may see and do",
-		Long: `What people may see and do. A role has a right for each entity, and one for "*",
-which goes for all others. docs/rights.md explains how far each level reaches.
-Only a master changes rights; they travel to every branch.`},
+	return cli.Grouped(&cobra.Command{Use: "role", Short: "Manage roles and permissions",
+		Long: `Manage roles and their permissions. A role has one permission per entity, and a default
+permission ("*") for all other entities. See docs/rights.md for the access levels.
+
+Permissions can be changed only on a master. They replicate to every branch.`},
 		roleList(c), roleShow(c), roleSet(c), roleRemove(c))
 }
 
-// rightsOf returns the rights of one role, or of all.
+// listPermissions returns the permissions of a role, or of all roles if role is empty.
 func rightsOf(ctx context.Context, cl *client.Client, role string) ([]api.Item, error) {
 	q := client.Query{Sort: "role,entity"}
 	if role != "" {
@@ -42,12 +43,12 @@ func rightsOf(ctx context.Context, cl *client.Client, role string) ([]api.Item, 
 		items = append(items, it)
 	}
 	if role != "" && len(items) == 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Item: role, Message: "no such role; tradepost role list shows them"}
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: role, Message: "no such role; run `tradepost role list`"}
 	}
 	return items, nil
 }
 
-// knownRoles refuses a role that has no rights: it would let nobody see anything.
+// checkRolesExist rejects a role that has no permissions, because it would grant no access.
 func knownRoles(ctx context.Context, api *client.Client, roles []string) error {
 	for _, role := range roles {
 		if _, err := rightsOf(ctx, api, role); err != nil {
@@ -57,87 +58,90 @@ func knownRoles(ctx context.Context, api *client.Client, roles []string) error {
 	return nil
 }
 
-// A roleText is a role in a list.
+// A roleText is one row of "role list".
 type roleText struct {
 	Role  string   `json:"role"`
-	Users []string `json:"users"` // who have it
+	Users []string `json:"users"` // email addresses of the active users with the role
 }
 
 func roleList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the roles, and who has them", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		rights, err := rightsOf(cmd.Context(), api, "")
-		if err != nil {
-			return err
-		}
-		var roles []roleText
-		for i := range rights {
-			if name := rights[i].Text("role"); len(roles) == 0 || roles[len(roles)-1].Role != name {
-				roles = append(roles, roleText{name, []string{}})
-			}
-		}
-		for user, err := range api.List(cmd.Context(), "user", client.Query{Filter: "active != false", Sort: "email"}) {
+	return &cobra.Command{Use: "list", Short: "List roles and their users", Args: cli.Want(),
+		Example: `  tradepost role list`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
 			if err != nil {
 				return err
 			}
-			for i, r := range roles {
-				if slices.Contains(strings.Split(user.Text("roles"), ";"), r.Role) {
-					roles[i].Users = append(r.Users, user.Text("email"))
+			rights, err := rightsOf(cmd.Context(), api, "")
+			if err != nil {
+				return err
+			}
+			var roles []roleText
+			for i := range rights {
+				if name := rights[i].Text("role"); len(roles) == 0 || roles[len(roles)-1].Role != name {
+					roles = append(roles, roleText{name, []string{}})
 				}
 			}
-		}
-		g := cli.Columns("role", "users")
-		g.Whole = true
-		for _, r := range roles {
-			g.Add(r.Role, strings.Join(r.Users, ", "))
-		}
-		return c.Print(cli.List(roles), g.Render)
-	}}
+			for user, err := range api.List(cmd.Context(), "user", client.Query{Filter: "active != false", Sort: "email"}) {
+				if err != nil {
+					return err
+				}
+				for i, r := range roles {
+					if slices.Contains(strings.Split(user.Text("roles"), ";"), r.Role) {
+						roles[i].Users = append(r.Users, user.Text("email"))
+					}
+				}
+			}
+			g := cli.Columns("role", "users")
+			g.Whole = true
+			for _, r := range roles {
+				g.Add(r.Role, strings.Join(r.Users, ", "))
+			}
+			return c.Print(cli.List(roles), g.Render)
+		}}
 }
 
 func roleShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ROLE", Short: "Show the rights of a role", Args: cli.Want("ROLE"), ValidArgsFunction: c.Live(cli.Named("right", "role")), RunE: func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		rights, err := rightsOf(cmd.Context(), api, args[0])
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.List(rights), cli.ItemGrid(rights, slices.Concat([]string{"entity"}, rightActions, []string{"hidden", "fixed", "only", "two_proofs"})).Render)
-	}}
+	return &cobra.Command{Use: "show ROLE", Short: "Show the permissions of a role", Args: cli.Want("ROLE"), ValidArgsFunction: c.Live(cli.Named("right", "role")),
+		Example: `  tradepost role show sales`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			rights, err := rightsOf(cmd.Context(), api, args[0])
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.List(rights), cli.ItemGrid(rights, slices.Concat([]string{"entity"}, rightActions, []string{"hidden", "fixed", "only", "two_proofs"})).Render)
+		}}
 }
 
 func roleSet(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "set ROLE ENTITY", Short: "Say what a role may do with the records of an entity", Args: cli.Want("ROLE", "ENTITY"), ValidArgsFunction: c.Live(cli.Named("right", "role")),
-		Long: `Say what a role may do with the records of an entity, or with "*" of all that it
-has no right of its own for. A role that has none yet is new. What is not said
-stays as it is, and is none in a new right.`,
+		Use: "set ROLE ENTITY", Short: "Set a role's permission for an entity", Args: cli.Want("ROLE", "ENTITY"), ValidArgsFunction: c.Live(cli.Named("right", "role")),
+		Long: `Set a role's permission for an entity. Use "*" as ENTITY to set the default for entities
+without a permission of their own. The role is created if it does not exist.
+
+Omitted flags keep their current value. In a new permission they default to none.`,
 		Example: `  tradepost role set sales account --edit own --hide credit_limit,annual_revenue
-  tradepost role set interns "*" --read territory
   tradepost role set erp order --read all --only number,account,total
-  tradepost role set sales "*" --two-proofs
-  tradepost role set unassigned "*" --read none --create none --edit none --delete none --export none --reveal none`,
+  tradepost role set interns "*" --read territory --require-mfa`,
 	}
 	levels := map[string]*string{}
 	for _, action := range rightActions {
-		levels[action] = cmd.Flags().String(action, "", "how far it may "+action+": "+strings.Join(rightLevels, ", "))
+		levels[action] = cmd.Flags().String(action, "", action+" access level: "+strings.Join(rightLevels, ", "))
 		cli.Complete(cmd, action, rightLevels...)
 	}
-	hide := cmd.Flags().StringSlice("hide", nil, "a field that it does not see; all of them")
-	only := cmd.Flags().StringSlice("only", nil, "a field that it sees; all of them: it sees no other, nor any that is added later")
-	fix := cmd.Flags().StringSlice("fix", nil, "a field that it sees and does not enter; all of them")
-	twice := cmd.Flags().Bool("two-proofs", false, "its people sign in with a passkey, or with a password and a telephone; said of one entity, it goes for all")
+	hide := cmd.Flags().StringSlice("hide", nil, "fields to hide from the role (replaces the current list)")
+	only := cmd.Flags().StringSlice("only", nil, "the only fields that the role can read; fields added later stay hidden (replaces the current list)")
+	fix := cmd.Flags().StringSlice("read-only", nil, "fields that the role can read but not edit (replaces the current list)")
+	twice := cmd.Flags().Bool("require-mfa", false, "require a passkey, or a password and an authenticator app; applies to the whole role")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := api.Fields{}
-		if cmd.Flags().Changed("two-proofs") {
+		if cmd.Flags().Changed("require-mfa") {
 			fields["two_proofs"] = *twice
 		}
 		for action, level := range levels {
@@ -148,13 +152,13 @@ stays as it is, and is none in a new right.`,
 		for flag, into := range map[string]struct {
 			field string
 			names []string
-		}{"hide": {"hidden", *hide}, "fix": {"fixed", *fix}, "only": {"only", *only}} {
+		}{"hide": {"hidden", *hide}, "read-only": {"fixed", *fix}, "only": {"only", *only}} {
 			if cmd.Flags().Changed(flag) {
 				fields[into.field] = slices.DeleteFunc(into.names, func(name string) bool { return name == "" })
 			}
 		}
 		if len(fields) == 0 {
-			return cli.Usage("role set", "say what the role may, as --read territory")
+			return cli.Usage("role set", "nothing to set; pass a flag such as --read territory")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := rightFor(ctx, cl, args[0], args[1])
@@ -176,7 +180,7 @@ stays as it is, and is none in a new right.`,
 	return cmd
 }
 
-// rightFor returns what a role may do with an entity, without an ID if nothing says it.
+// findPermission returns a role's permission for an entity, or an item with an empty ID if there is none.
 func rightFor(ctx context.Context, cl *client.Client, role, entity string) (api.Item, error) {
 	page, _, err := cl.Page(ctx, "right", client.Query{Filter: "role == " + query.Literal(crm.TextValue(role)) + " && entity == " + query.Literal(crm.TextValue(entity))})
 	if err != nil || len(page.Items) == 0 {
@@ -187,13 +191,17 @@ func rightFor(ctx context.Context, cl *client.Client, role, entity string) (api.
 
 func roleRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "remove ROLE ENTITY", Short: `Remove a role's right for an entity, for which that for "*" then goes`, Args: cli.Want("ROLE", "ENTITY"), ValidArgsFunction: c.Live(cli.Named("right", "role"))}
+	cmd := &cobra.Command{
+		Use: "remove ROLE ENTITY", Short: "Remove a role's permission for an entity", Args: cli.Want("ROLE", "ENTITY"), ValidArgsFunction: c.Live(cli.Named("right", "role")),
+		Long:    `Remove a role's permission for an entity. Its default permission ("*") then applies.`,
+		Example: `  tradepost role remove sales account`,
+	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := rightFor(ctx, api, args[0], args[1])
 			if err == nil && it.ID == "" {
-				err = &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the role has no right of its own for " + args[1] + "; tradepost role show lists those it has"}
+				err = &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the role has no permission for " + args[1] + "; run `tradepost role show` to list its permissions"}
 			}
 			if err != nil {
 				return client.Edited{}, err

@@ -12,30 +12,30 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// newPassword asks a person twice, or reads one line of what is piped in. It is never an
-// argument, which everybody on the machine could see.
+// readNewPassword prompts twice on a terminal, or reads one line from standard input. A password is never
+// an argument, because other users of the machine can see arguments.
 func newPassword(c *cli.Env, email string) (string, error) {
 	if !c.StdinTTY {
 		line, err := bufio.NewReader(io.LimitReader(c.Stdin, 4096)).ReadString('\n')
 		if line = strings.TrimRight(line, "\r\n"); line == "" {
-			return "", cli.Usage("user password", "no password came in: type it at a terminal, or pipe it in as one line (%v)", err)
+			return "", cli.Usage("user password", "no password on standard input; type it at a terminal or pipe it in as one line (%v)", err)
 		}
 		return line, nil
 	}
-	c.Note("New password of %s, at least 12 characters; it is not shown:", email)
+	c.Note("New password for %s (at least 12 characters, input is hidden):", email)
 	first, err := c.Hidden()
 	if err != nil {
-		return "", cli.Usage("user password", "the password could not be read: %v", err)
+		return "", cli.Usage("user password", "cannot read the password: %v", err)
 	}
-	c.Note("Once more:")
+	c.Note("Confirm password:")
 	second, err := c.Hidden()
 	if err != nil || first != second {
-		return "", cli.Usage("user password", "the two are not the same; nothing was changed")
+		return "", cli.Usage("user password", "the passwords do not match; nothing was changed")
 	}
 	return first, nil
 }
 
-// ofUser returns a command about the user with an e-mail address.
+// withUser adds an EMAIL argument to cmd and makes it call run with that user.
 func ofUser(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, cl *client.Client, user api.Item) error) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = cli.Want("EMAIL"), c.Live(cli.Named("user", "email"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -54,9 +54,9 @@ func ofUser(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, cl *cli
 
 func userPassword(c *cli.Env) *cobra.Command {
 	return ofUser(c, &cobra.Command{
-		Use: "password EMAIL", Short: "Give a user a new password, and sign him out everywhere",
-		Long: `Give a user a new password, and sign him out everywhere. It is read from the
-terminal, or from standard input if that is a file or a pipe.`,
+		Use: "password EMAIL", Short: "Set a user's password and revoke their sessions",
+		Long: `Set a user's password and sign the user out on all nodes. The command prompts for the
+password, or reads it from standard input if that is a file or a pipe.`,
 		Example: "  tradepost user password ana@example.com\n  cat password.txt | tradepost user password ana@example.com",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Item) error {
 		password, err := newPassword(c, user.Text("email"))
@@ -66,19 +66,22 @@ terminal, or from standard input if that is a file or a pipe.`,
 		if err != nil {
 			return err
 		}
-		c.Note("His sessions and tokens have ended. If he needs a token: tradepost user token %s", user.Text("email"))
-		return cli.PrintDone(c, "changed the password of", user.Text("email"))
+		c.Note("The user's sessions and tokens were revoked. To issue a new token, run `tradepost user token %s`.", user.Text("email"))
+		return cli.PrintDone(c, "changed the password for", user.Text("email"))
 	})
 }
 
 func userInvite(c *cli.Env) *cobra.Command {
 	var afresh, mail bool
 	cmd := ofUser(c, &cobra.Command{
-		Use: "invite EMAIL", Short: "Print a link with which a user can set a password once, within 3 days",
-		Long: `Print a link with which a user can set a password once, within 3 days, at any node.
-It is a secret: give it to nobody else. The link before it is void. With --mail the
-node sends it to the user instead, if its settings name a mail server.`,
-		Example: "  tradepost user invite ana@example.com --mail\n  tradepost user invite ana@example.com --afresh",
+		Use: "invite EMAIL", Short: "Create an invitation link for a user",
+		Long: `Print a link that lets a user set a password. The link works once, on any node, and
+expires after 3 days. It replaces any earlier link. It is a secret, so share it only with
+the user.
+
+With --send-email, the node emails the link instead. This requires a mail server in the
+node's configuration.`,
+		Example: "  tradepost user invite ana@example.com --send-email\n  tradepost user invite ana@example.com --reset",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Item) error {
 		in, err := cl.Invite(cmd.Context(), user.ID, afresh, mail)
 		if err != nil {
@@ -86,16 +89,16 @@ node sends it to the user instead, if its settings name a mail server.`,
 		}
 		return c.Print(cli.One(in), cli.PrintInvitation(cl, in))
 	})
-	cmd.Flags().BoolVar(&mail, "mail", false, "send the link to the user's e-mail address")
-	cmd.Flags().BoolVar(&afresh, "afresh", false, "the user has lost his telephone or passkeys: remove them, and his password, and sign him out everywhere")
+	cmd.Flags().BoolVar(&mail, "send-email", false, "email the link to the user instead of printing it")
+	cmd.Flags().BoolVar(&afresh, "reset", false, "also remove the user's password, passkeys and authenticator app, and sign them out on all nodes")
 	return cmd
 }
 
 func userSignOut(c *cli.Env) *cobra.Command {
 	return ofUser(c, &cobra.Command{
-		Use: "signout EMAIL", Short: "Sign a user out at every node; his tokens end too",
-		Long: `Sign a user out at every node; his tokens end too. A branch that is cut off hears of
-it when its line is back.`,
+		Use: "signout EMAIL", Short: "Revoke a user's sessions and tokens on all nodes",
+		Long: `Revoke a user's sessions and tokens on all nodes. An offline branch applies the change
+when it is back online.`,
 		Example: "  tradepost user signout ana@example.com",
 	}, func(cmd *cobra.Command, cl *client.Client, user api.Item) error {
 		if err := cl.SignOut(cmd.Context(), user.ID); err != nil {
@@ -106,7 +109,11 @@ it when its line is back.`,
 }
 
 func sessionCommand(c *cli.Env) *cobra.Command {
-	all := &cobra.Command{Use: "list [EMAIL]", Short: "List who is signed in at this node", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.Live(cli.Named("user", "email"))}
+	all := &cobra.Command{
+		Use: "list [EMAIL]", Short: "List the sessions on this node", Args: cobra.MaximumNArgs(1), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Example: `  tradepost user session list
+  tradepost user session list ana@example.com`,
+	}
 	all.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -116,13 +123,13 @@ func sessionCommand(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		g := cli.Columns("id", "user", "by", "from", "since", "seen")
+		g := cli.Columns("id", "user", "method", "address", "signed in", "last seen")
 		for _, x := range items {
 			g.Add(x.ID, x.Actor, x.Way, x.Address, x.Made.In(c.Now().Location()).Format("2006-01-02 15:04"), x.Seen.In(c.Now().Location()).Format("15:04"))
 		}
 		return c.Print(cli.List(items), g.Render)
 	}
-	end := &cobra.Command{Use: "end ID", Short: "Sign out who has a session at this node", Args: cli.Want("ID"), Example: "  tradepost session end 4f1c09ab77de2310"}
+	end := &cobra.Command{Use: "revoke ID", Short: "Revoke a session on this node", Args: cli.Want("ID"), Example: "  tradepost user session revoke 4f1c09ab77de2310"}
 	end.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err == nil {
@@ -131,7 +138,7 @@ func sessionCommand(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "ended the session", args[0])
+		return cli.PrintDone(c, "revoked session", args[0])
 	}
-	return cli.Grouped(&cobra.Command{Use: "session", Short: "Who is signed in at this node"}, all, end)
+	return cli.Grouped(&cobra.Command{Use: "session", Short: "Manage sign-in sessions on this node"}, all, end)
 }

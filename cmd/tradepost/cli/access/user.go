@@ -15,13 +15,13 @@ import (
 )
 
 func userCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "user", Short: "Who works here, and in which roles",
-		Long: `Who works here, and in which roles. tradepost role shows what a role may do, and
-docs/rights.md explains it.`},
+	return cli.Grouped(&cobra.Command{Use: "user", Short: "Manage users, sessions and service accounts",
+		Long: `Manage users and assign their roles. Use "tradepost role" to manage the permissions of a
+role. See docs/rights.md.`},
 		userAdd(c), userList(c), userEdit(c), userPassword(c), userInvite(c), userSignOut(c), userToken(c), userRevoke(c))
 }
 
-// A userFlags is what rights follow from, as flags named like the fields of the record.
+// userFlags holds the flags that set the fields of a user record.
 type userFlags struct {
 	name, site, team string
 	roles            []string
@@ -29,15 +29,15 @@ type userFlags struct {
 
 func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&u.name, "name", "", "what people call the user")
-	f.StringSliceVar(&u.roles, "role", nil, "a role; all of them")
-	f.StringVar(&u.site, "site", "", "where the user works")
-	f.StringVar(&u.team, "team", "", "the user's team")
+	f.StringVar(&u.name, "name", "", "display name")
+	f.StringSliceVar(&u.roles, "role", nil, "roles of the user (replaces the current list)")
+	f.StringVar(&u.site, "site", "", "site where the user works")
+	f.StringVar(&u.team, "team", "", "team of the user")
 	c.CompleteFlag(cmd, "role", cli.Named("right", "role"))
 	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
 }
 
-// given returns the fields whose flags were used.
+// changedFields returns the fields whose flags were set.
 func (u *userFlags) given(cmd *cobra.Command) api.Fields {
 	out := api.Fields{}
 	for flag, set := range map[string]func(){"name": func() { out["name"] = u.name }, "role": func() { out["roles"] = u.roles }, "site": func() { out["site"] = u.site }, "team": func() { out["team"] = u.team }} {
@@ -73,30 +73,32 @@ func userAdd(c *cli.Env) *cobra.Command {
 }
 
 func userList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the users with their roles", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		var items []api.Item
-		for it, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
+	return &cobra.Command{Use: "list", Short: "List users and their roles", Args: cli.Want(),
+		Example: `  tradepost user list`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cl, err := c.Client()
 			if err != nil {
 				return err
 			}
-			items = append(items, it)
-		}
-		return c.Print(cli.List(items), cli.ItemGrid(items, []string{"email", "name", "roles", "site", "team", "active"}).Render)
-	}}
+			var items []api.Item
+			for it, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
+				if err != nil {
+					return err
+				}
+				items = append(items, it)
+			}
+			return c.Print(cli.List(items), cli.ItemGrid(items, []string{"email", "name", "roles", "site", "team", "active"}).Render)
+		}}
 }
 
-// userWith finds a user by e-mail address.
+// findUser returns the user with the given email address.
 func userWith(ctx context.Context, cl *client.Client, email string) (api.Item, error) {
 	page, _, err := cl.Page(ctx, "user", client.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
 	if err != nil {
 		return api.Item{}, err
 	}
 	if len(page.Items) == 0 {
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; tradepost user list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; run `tradepost user list`"}
 	}
 	return page.Items[0], nil
 }
@@ -106,12 +108,12 @@ func userEdit(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var active bool
 	cmd := &cobra.Command{
-		Use: "edit EMAIL", Short: "Change a user's roles, or close the account of who has left", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Use: "edit EMAIL", Short: "Edit or deactivate a user", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
 		Example: `  tradepost user edit ana@example.com --role sales,billing
   tradepost user edit rui@example.com --active=false`,
 	}
 	user.register(c, cmd)
-	cmd.Flags().BoolVar(&active, "active", true, "whether the user works here; who does not sees nothing")
+	cmd.Flags().BoolVar(&active, "active", true, "whether the user is active; an inactive user has no access")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := user.given(cmd)
@@ -119,7 +121,7 @@ func userEdit(c *cli.Env) *cobra.Command {
 			fields["active"] = active
 		}
 		if len(fields) == 0 {
-			return cli.Usage("user edit", "say what to change, as --role sales or --active=false")
+			return cli.Usage("user edit", "nothing to change; pass a flag such as --role sales or --active=false")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			if err := knownRoles(ctx, api, user.roles); err != nil {
@@ -137,9 +139,9 @@ func userEdit(c *cli.Env) *cobra.Command {
 
 func userToken(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "token EMAIL", Short: "Print a new token by which this node knows the user", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
-		Long: `Print a new token by which this node knows the user; the one before ends. It is a
-secret. Each node has tokens of its own.`,
+		Use: "token EMAIL", Short: "Create an API token for a user on this node", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Long: `Create and print an API token for a user. It replaces the user's previous token and is
+valid only on this node. Keep it secret.`,
 		Example: `  tradepost user token ana@example.com >ana.token
   tradepost record list account --token-file ana.token`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -161,18 +163,20 @@ secret. Each node has tokens of its own.`,
 }
 
 func userRevoke(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "revoke EMAIL", Short: "End the token by which this node knows the user", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")), RunE: func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		it, err := userWith(cmd.Context(), api, args[0])
-		if err != nil {
-			return err
-		}
-		if err := api.EndToken(cmd.Context(), "user", it.ID); err != nil {
-			return err
-		}
-		return cli.PrintDone(c, "revoked the token of", args[0])
-	}}
+	return &cobra.Command{Use: "revoke EMAIL", Short: "Revoke a user's API token on this node", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Example: `  tradepost user revoke ana@example.com`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			it, err := userWith(cmd.Context(), api, args[0])
+			if err != nil {
+				return err
+			}
+			if err := api.EndToken(cmd.Context(), "user", it.ID); err != nil {
+				return err
+			}
+			return cli.PrintDone(c, "revoked the token of", args[0])
+		}}
 }

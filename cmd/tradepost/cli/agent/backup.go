@@ -22,18 +22,22 @@ import (
 
 func backupCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "backup", Short: "Encrypted backups in a directory or an S3 bucket",
-		Long: `A backup is a snapshot and a master's identity, encrypted with age, in a directory
-or an S3-compatible bucket. schedule and run ask the master at --addr. The others
-go to the target themselves, and work when no master is left. See docs/backup.md.`,
+		Use:   "backup",
+		Short: "Manage encrypted backups in a directory or S3 bucket",
+		Long: `Manage backups. A backup contains a snapshot and a master's identity. It is encrypted
+with age and stored in a backup target: a directory or an S3-compatible bucket.
+
+The schedule and run commands contact the master at --addr. The other commands access
+the target directly, so they work even if every master is lost. See docs/backup.md.`,
 	}, backupSchedule(c), backupRun(c), backupList(c), backupVerify(c), backupDrill(c), backupRestore(c))
 }
 
 func backupSchedule(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "schedule", Short: "Show when a master backs up, where to, and how that goes", Args: cli.Want(),
-		Long: `Show the schedule of the master at --addr: the last backup and the next, the last
-drill, and what has failed. The schedule is part of the master's settings:
+		Use:   "schedule",
+		Short: "Show a master's backup schedule and status",
+		Long: `Show the backup schedule of the master at --addr, with the last and next backup, the
+last drill and the last error. The schedule is set in the master's config file:
 
   backup:
     target: /var/backups/tradepost   # or s3://bucket/prefix?endpoint=https://host
@@ -41,7 +45,9 @@ drill, and what has failed. The schedule is part of the master's settings:
     every: 6h
     keep: {last: 4, daily: 7, weekly: 4, monthly: 0}
 
-To change it, edit that master's settings file and run tradepost node restart NODE.`,
+To change it, edit that file and run "tradepost node restart NODE".`,
+		Example: `  tradepost backup schedule`,
+		Args:    cli.Want(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -53,43 +59,46 @@ To change it, edit that master's settings file and run tradepost node restart NO
 			}
 			return c.Print(cli.One(s), func(w io.Writer) {
 				backupScheduleGrid(s).Render(w)
-				fmt.Fprintln(w, "\nTo change it, edit `backup:` in this master's settings and run `tradepost node restart NODE`.")
+				fmt.Fprintln(w, "\nTo change the schedule, edit `backup:` in this master's config file and run `tradepost node restart NODE`.")
 			})
 		},
 	}
 }
 
 func backupScheduleGrid(s backupset.Schedule) *cli.Grid {
-	g := cli.Columns("what", "state")
+	g := cli.Columns("field", "value")
 	g.Whole = true
 	g.Add("target", s.Target)
-	g.Add("every", time.Duration(s.EverySeconds)*time.Second)
-	g.Add("keeps", s.Keep)
-	g.Add("encrypted for", strings.Join(s.Recipients, ", "))
+	g.Add("interval", time.Duration(s.EverySeconds)*time.Second)
+	g.Add("retention", s.Keep)
+	g.Add("recipients", strings.Join(s.Recipients, ", "))
 	if s.Backups == 0 {
 		g.Add("backups", "none yet")
 	} else {
-		g.Add("backups", fmt.Sprintf("%d, back to %s", s.Backups, inUTC(s.Oldest)))
-		g.Add("last", fmt.Sprintf("%s, rev %d, %s, by node %d", inUTC(s.Last.Taken), s.Last.Rev, cli.Size(s.Last.Size), s.Last.Node))
+		g.Add("backups", fmt.Sprintf("%d, oldest from %s", s.Backups, inUTC(s.Oldest)))
+		g.Add("last backup", fmt.Sprintf("%s, rev %d, %s, by node %d", inUTC(s.Last.Taken), s.Last.Rev, cli.Size(s.Last.Size), s.Last.Node))
 	}
-	g.Add("next", inUTC(s.Next))
+	g.Add("next backup", inUTC(s.Next))
 	if s.Drill.At.IsZero() {
-		g.Add("last drill", "never: run tradepost backup drill")
+		g.Add("last drill", "never (run tradepost backup drill)")
 	} else {
-		g.Add("last drill", inUTC(s.Drill.At)+", passed by "+s.Drill.Backup)
+		g.Add("last drill", inUTC(s.Drill.At)+", passed with backup "+s.Drill.Backup)
 	}
 	if s.Failure != nil {
-		g.Add("failed", inUTC(s.Failure.At)+": "+s.Failure.Error)
+		g.Add("last error", inUTC(s.Failure.At)+": "+s.Failure.Error)
 	}
 	return g
 }
 
 func backupRun(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "run", Short: "Have a master make a backup now", Args: cli.Want(),
-		Long: `Have the master at --addr do now what it does on schedule: take a snapshot, check
-it, encrypt it, write it to the target, read it back, announce it to the branches,
-and remove the backups that have expired. The command waits for all of that.`,
+		Use:   "run",
+		Short: "Create a backup now",
+		Long: `Run the scheduled backup of the master at --addr now, and wait for it to finish. The
+master takes a snapshot, verifies and encrypts it, writes it to the target and reads it
+back. It then announces the backup to the replicas and deletes expired backups.`,
+		Example: `  tradepost backup run`,
+		Args:    cli.Want(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -100,7 +109,7 @@ and remove the backups that have expired. The command waits for all of that.`,
 				return err
 			}
 			if made.Warning != "" {
-				c.Note("The backup is good, but: %s", made.Warning)
+				c.Note("Backup succeeded with a warning: %s", made.Warning)
 			}
 			g := manifestGrid(made.Manifest)
 			g.Add("target", made.Target)
@@ -113,16 +122,16 @@ and remove the backups that have expired. The command waits for all of that.`,
 }
 
 func manifestGrid(m backupset.Manifest) *cli.Grid {
-	g := cli.Columns("what", "state")
+	g := cli.Columns("field", "value")
 	g.Whole = true
 	g.Add("backup", m.Name)
-	g.Add("holds", fmt.Sprintf("rev %d of timeline %d", m.Rev, m.Timeline))
-	g.Add("taken", inUTC(m.Taken))
+	g.Add("position", fmt.Sprintf("rev %d of timeline %d", m.Rev, m.Timeline))
+	g.Add("created", inUTC(m.Taken))
 	g.Add("size", cli.Size(m.Size))
 	return g
 }
 
-// backupFlags say where backups are, and what opens them.
+// backupFlags locate the backup target and the key that decrypts its backups.
 type backupFlags struct {
 	config, from, credentials string
 	identity, scratch         string
@@ -131,19 +140,19 @@ type backupFlags struct {
 func (bf *backupFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	if f.Lookup("config") == nil {
-		f.StringVar(&bf.config, "config", "", "YAML file of a master's settings (default: $TRADEPOST_CONFIG, or none)")
+		f.StringVar(&bf.config, "config", "", "config file of a master (default: $TRADEPOST_CONFIG)")
 	}
-	f.StringVar(&bf.from, "from", "", "directory, or s3://bucket/prefix?endpoint=URL&region=NAME (default: backup.target of --config)")
-	f.StringVar(&bf.credentials, "credentials-file", "", "keys for S3, as in ~/.aws/credentials (default: backup.credentials_file of --config, or the AWS_ variables)")
+	f.StringVar(&bf.from, "from", "", "backup target: a directory or s3://bucket/prefix?endpoint=URL&region=NAME (default: backup.target in --config)")
+	f.StringVar(&bf.credentials, "credentials-file", "", "S3 credentials file in the format of ~/.aws/credentials (default: backup.credentials_file in --config, or the AWS_* variables)")
 }
 
 const (
-	backupIdentityHelp = "file with a private key, as age-keygen has written it; - for standard input"
-	backupScratchHelp  = "directory in which the backup lies decrypted meanwhile (default: $TMPDIR)"
+	backupIdentityHelp = "private key file created by age-keygen, or - for standard input"
+	backupScratchHelp  = "temporary directory for the decrypted backup (default: $TMPDIR)"
 	maxAgeIdentity     = 64 << 10 // bytes
 )
 
-// everyNetwork lets the command line call whatever its user names.
+// allNetworks is an allowlist that lets the CLI connect to any endpoint that the user specifies.
 var everyNetwork = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
 func backupInventory(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backup.Target, inv backup.Inventory, err error) {
@@ -155,7 +164,7 @@ func backupInventory(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backu
 	}
 	at := backup.Settings{Target: cmp.Or(bf.from, s.Backup.Target), CredentialsFile: cmp.Or(bf.credentials, s.Backup.CredentialsFile)}
 	if at.Target == "" {
-		return nil, inv, cli.Usage("--from", "name the directory or bucket of the backups, or with --config the settings that do")
+		return nil, inv, cli.Usage("--from", "no backup target; pass a directory or bucket, or pass --config with a file that sets backup.target")
 	}
 	if abs, err := filepath.Abs(at.Target); err == nil && !strings.Contains(at.Target, "://") {
 		at.Target = abs
@@ -169,7 +178,7 @@ func backupInventory(ctx context.Context, c *cli.Env, bf *backupFlags) (t *backu
 	return t, inv, err
 }
 
-// findBackup returns the backup that args name, or the latest.
+// findBackup returns the backup named in args, or the latest backup if args is empty.
 func findBackup(ctx context.Context, c *cli.Env, bf *backupFlags, args []string) (*backup.Target, backupset.Manifest, error) {
 	t, inv, err := backupInventory(ctx, c, bf)
 	if err != nil {
@@ -179,16 +188,16 @@ func findBackup(ctx context.Context, c *cli.Env, bf *backupFlags, args []string)
 	return t, m, err
 }
 
-// withUnpacked calls use while the backup lies decrypted in bf.scratch.
+// withUnpacked decrypts the backup into bf.scratch, calls use, and deletes the decrypted files.
 func withUnpacked(ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Target, m backupset.Manifest, use func(*recovery.Unpacked) error) error {
 	if bf.identity == "" {
-		return cli.Usage("--identity", "name the file with the private key of %s", strings.Join(m.Recipients, " or "))
+		return cli.Usage("--identity", "pass the file that contains the private key for %s", strings.Join(m.Recipients, " or "))
 	}
 	identities, err := cli.Input(c, bf.identity, maxAgeIdentity)
 	if err != nil {
 		return err
 	}
-	c.Note("Fetching and checking %s (%s).", m.Name, cli.Size(m.Size))
+	c.Note("Downloading and verifying %s (%s).", m.Name, cli.Size(m.Size))
 	u, err := recovery.Unpack(ctx, t, m, identities, bf.scratch, config.Env{Now: c.Now})
 	if err != nil {
 		return err
@@ -199,9 +208,11 @@ func withUnpacked(ctx context.Context, c *cli.Env, bf *backupFlags, t *backup.Ta
 func backupList(c *cli.Env) *cobra.Command {
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the backups of a target, newest first", Args: cli.Want(),
+		Use:   "list",
+		Short: "List the backups in a target, newest first",
 		Example: `  tradepost backup list --config /etc/tradepost/tradepost.yaml
   tradepost backup list --from 's3://backups/crm?endpoint=https://s3.example.com'`,
+		Args: cli.Want(),
 	}
 	bf.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -210,9 +221,9 @@ func backupList(c *cli.Env) *cobra.Command {
 			return err
 		}
 		for _, name := range inv.Unreadable {
-			c.Note("%s is left out: it is damaged, or of a newer tradepost.", name)
+			c.Note("Skipping %s: it is corrupt or was created by a newer version of Tradepost.", name)
 		}
-		g := cli.Columns("taken", "timeline", "rev", "size", "drill", "name")
+		g := cli.Columns("created", "timeline", "rev", "size", "drill", "name")
 		g.Right, g.Whole = []int{2, 3}, true
 		for _, m := range inv.Backups {
 			drill := "-"
@@ -228,16 +239,18 @@ func backupList(c *cli.Env) *cobra.Command {
 
 type backupVerifiedText struct {
 	backupset.Manifest
-	Decrypted bool `json:"decrypted"` // and its data checked whole
+	Decrypted bool `json:"decrypted"` // if true, the data was fully verified too
 }
 
 func backupVerify(c *cli.Env) *cobra.Command {
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use: "verify [NAME]", Short: "Check that a backup is intact", Args: cli.Want("[NAME]"),
-		Long: `Read a backup, the latest unless one is named, and compare its checksum. With
---identity it is also decrypted, and every invariant of its data is checked.`,
+		Use:   "verify [NAME]",
+		Short: "Verify the integrity of a backup",
+		Long: `Read a backup and verify its checksum. NAME defaults to the latest backup. With
+--identity, also decrypt the backup and run all consistency checks on its data.`,
 		Example: `  tradepost backup verify --from /var/backups/tradepost --identity backup.key`,
+		Args:    cli.Want("[NAME]"),
 	}
 	bf.register(cmd)
 	cmd.Flags().StringVar(&bf.identity, "identity", "", backupIdentityHelp)
@@ -249,10 +262,10 @@ func backupVerify(c *cli.Env) *cobra.Command {
 		}
 		g := manifestGrid(m)
 		if bf.identity == "" {
-			g.Add("checked", "its checksum; --identity checks what is in it")
+			g.Add("verified", "checksum only (pass --identity to verify the contents)")
 			err = t.Verify(cmd.Context(), m)
 		} else {
-			g.Add("checked", "decrypted and whole: every invariant holds")
+			g.Add("verified", "decrypted; all consistency checks passed")
 			err = withUnpacked(cmd.Context(), c, &bf, t, m, func(*recovery.Unpacked) error { return nil })
 		}
 		if err != nil {
@@ -272,15 +285,17 @@ type drillText struct {
 func backupDrill(c *cli.Env) *cobra.Command {
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use: "drill [NAME] --identity FILE", Short: "Restore a backup into a scratch cluster and compare digests", Args: cli.Want("[NAME]"),
-		Long: `Prove that a backup, the latest unless one is named, brings the cluster back: it is
-restored into a scratch cluster of one master, which must elect itself, decide an
-edit, and serve every territory with the digest that it has in the backup.
+		Use:   "drill [NAME] --identity FILE",
+		Short: "Test a backup by restoring it to a temporary cluster",
+		Long: `Test that a backup can be restored. NAME defaults to the latest backup. The backup is
+restored to a temporary single-master cluster, which must elect a leader, commit an
+edit, and report the same digest as the backup for every territory.
 
-The scratch master has no network and is removed afterwards, so a drill is safe
-beside the real cluster. It needs room for the database twice. A drill that has
-passed is recorded in the target, where the masters find it for their metrics.`,
+The temporary master has no network access and is deleted afterward, so a drill is safe
+to run next to the real cluster. It needs free disk space of twice the database size. A
+successful drill is recorded in the target, and the masters report it in their metrics.`,
 		Example: `  tradepost backup drill --from /var/backups/tradepost --identity backup.key`,
+		Args:    cli.Want("[NAME]"),
 	}
 	bf.register(cmd)
 	cmd.Flags().StringVar(&bf.identity, "identity", "", backupIdentityHelp)
@@ -297,7 +312,7 @@ passed is recorded in the target, where the masters find it for their metrics.`,
 				return err
 			}
 			if err := t.RecordDrill(ctx, m, c.Now()); err != nil {
-				c.Note("The drill has passed, but the masters will not know: %v", err)
+				c.Note("The drill passed, but the result could not be recorded in the target: %v", err)
 			}
 			d := drillText{m, rows, c.Now().Sub(began).Seconds()}
 			return c.Print(cli.One(d), d.render)
@@ -307,26 +322,29 @@ passed is recorded in the target, where the masters find it for their metrics.`,
 }
 
 func (d drillText) render(w io.Writer) {
-	g := cli.Columns("territory", "records", "digest in backup", "digest restored")
+	g := cli.Columns("territory", "records", "backup digest", "restored digest")
 	g.Right = []int{1}
 	for _, r := range d.Territories {
 		g.Add(r.Territory, r.Records, fmt.Sprintf("%.16s", r.Backup), fmt.Sprintf("%.16s", r.Restored))
 	}
 	g.Render(w)
-	fmt.Fprintf(w, "\nPassed in %.1f s: rev %d was restored, the scratch cluster decided an edit, and all %d digests are equal.\n", d.Seconds, d.Rev, len(d.Territories))
+	fmt.Fprintf(w, "\nDrill passed in %.1f s: restored rev %d, committed a test edit, and all %d digests match.\n", d.Seconds, d.Rev, len(d.Territories))
 }
 
 func backupRestore(c *cli.Env) *cobra.Command {
 	var rf restoreFlags
 	var bf backupFlags
 	cmd := &cobra.Command{
-		Use: "restore [NAME] --identity FILE", Short: "Begin a cluster anew from a backup", Args: cli.Want("[NAME]"),
-		Long: `Fetch a backup, the latest unless one is named, and restore its snapshot. If --dir
-holds no node, as on a new machine, it becomes that of the master that made the
-backup; it must then be reached at an address that one of the masters had.
+		Use:   "restore [NAME] --identity FILE",
+		Short: "Restore a cluster from a backup",
+		Long: `Download a backup and restore its snapshot. NAME defaults to the latest backup. If --dir
+does not contain a node, as on a new machine, it takes the identity of the master that
+created the backup. It must then be reachable at the address of one of the former
+masters.
 
 ` + restoreHelp,
 		Example: `  tradepost backup restore --config /etc/tradepost/tradepost.yaml --identity backup.key`,
+		Args:    cli.Want("[NAME]"),
 	}
 	rf.register(cmd)
 	bf.register(cmd)
@@ -345,7 +363,8 @@ backup; it must then be reached at an address that one of the masters had.
 			if datadir.Exists(s.Dir) {
 				return restoreInPlace(c, cmd, &rf, s, u.Snapshot)
 			}
-			// A refusal must not leave the identity of a living master where it could be run.
+			// Check before copying the identity into s.Dir. Otherwise a refused restore would leave a startable copy
+			// of a master that may still be running.
 			unpacked := s
 			unpacked.Dir = u.Dir
 			if err := mayRestore(cmd.Context(), c, &rf, unpacked, u.Snapshot, s.Dir); err != nil {
@@ -354,7 +373,7 @@ backup; it must then be reached at an address that one of the masters had.
 			if err := u.GiveIdentity(s.Dir); err != nil {
 				return err
 			}
-			c.Note("A backup holds no keys of sealed fields: bring them back with `tradepost key import` before the master runs.")
+			c.Note("Backups do not contain field encryption keys. Restore them with `tradepost operator key import` before you start the master.")
 			return restoreSnapshot(c, cmd, &rf, s, u.Snapshot)
 		})
 	}

@@ -24,22 +24,28 @@ func checkCommand(c *cli.Env) *cobra.Command {
 	var dir string
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "check", Short: "Check every invariant of a node's files",
-		Long: `Check every invariant of the files of the node at --addr, or, with --dir, of a
-node that is stopped: the same checks, but for those that need a running node's
-memory (that what was shown never goes back). The files are only read; those of a
-replica are copied to the temporary directory first, or within its vault, so there
-must be room for them. The exit code is 1 if anything is wrong, with --detailed-exitcode 2, so that
-a script can tell it from a check that could not be made.
+		Use:   "check",
+		Short: "Run consistency checks on a node's data",
+		Long: `Run all consistency checks on the data of the node at --addr. With --dir, check a
+stopped node instead. This skips the checks that need a running node, such as that reads
+never go back in time.
 
-A finding with a territory and a bucket concerns that part of the digest. A
-replica that runs finds such damage by itself and fetches the bucket again from
-the masters (see status); there is no command for it, since nothing is left to
-decide. A master with findings is replaced.`,
+The command does not modify any files. A replica's files are first copied to the
+temporary directory, or within its encrypted directory if disk encryption is enabled, so
+there must be enough free space.
+
+The exit code is 1 if a problem is found. With --detailed-exitcode it is 2, so that
+scripts can distinguish a problem from a check that could not run.
+
+A finding with a territory and a bucket refers to that part of the digest. A running
+replica detects such corruption and repairs the bucket from the masters automatically
+(see "tradepost status"). If a master has findings, replace it.`,
+		Example: `  tradepost node check
+  tradepost node check --dir /var/lib/tradepost --detailed-exitcode`,
 		Args: cli.Want(),
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "check the files of a stopped node in this directory")
-	cli.DetailedFlag(cmd, &detailed, "anything is wrong")
+	cmd.Flags().StringVar(&dir, "dir", "", "data directory of a stopped node to check")
+	cli.DetailedFlag(cmd, &detailed, "a problem is found")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		findings, err := findings(cmd.Context(), c, dir)
 		if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt {
@@ -58,14 +64,14 @@ decide. A master with findings is replaced.`,
 		if detailed {
 			return cli.Attention(true)
 		}
-		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: fmt.Sprintf("%d findings; keep a copy of the directory before anything else", len(findings))}
+		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: fmt.Sprintf("found %d problems; copy the data directory before you try to repair it", len(findings))}
 	}
 	return cmd
 }
 
 func (t checkText) write(w io.Writer) {
 	if t.OK {
-		fmt.Fprintln(w, "ok: every invariant holds")
+		fmt.Fprintln(w, "ok: all consistency checks passed")
 		return
 	}
 	g := cli.Columns("kind", "territory", "bucket", "item", "message")
@@ -88,6 +94,6 @@ func findings(ctx context.Context, c *cli.Env, dir string) ([]api.Finding, error
 	if err != nil {
 		return nil, err
 	}
-	cl.HTTP.Timeout = 0 // the node reads its whole store
+	cl.HTTP.Timeout = 0 // the node scans its entire store
 	return cl.Check(ctx)
 }

@@ -10,8 +10,17 @@ import (
 
 // Commands returns the top-level commands of this group.
 func Commands(c *cli.Env) []*cobra.Command {
-	return []*cobra.Command{
-		devCommand(c), initCommand(c), joinCommand(c), serveCommand(c), preflightCommand(c), doctorCommand(c),
-		configCommand(c), debugCommand(c), checkCommand(c), vaultCommand(c), backupCommand(c), snapshotCommand(c),
+	return []*cobra.Command{initCommand(c), joinCommand(c), serveCommand(c), doctorCommand(c), backupCommand(c)}
+}
+
+// DevCommand returns "tradepost dev".
+func DevCommand(c *cli.Env) *cobra.Command { return devCommand(c) }
+
+// Nested returns the commands that belong under another package's top-level commands, keyed by parent
+// name.
+func Nested(c *cli.Env) map[string][]*cobra.Command {
+	return map[string][]*cobra.Command{
+		"node":     {checkCommand(c), configCommand(c), preflightCommand(c), vaultCommand(c)},
+		"operator": {snapshotCommand(c), debugCommand(c)},
 	}
 }

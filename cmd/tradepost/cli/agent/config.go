@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -14,16 +15,18 @@ import (
 )
 
 func configCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "config", Short: "The settings of a node"}, configValidate(c), configShow(c), configSchema(c))
+	return cli.Grouped(&cobra.Command{Use: "config", Short: "Manage node configuration"}, configValidate(c), configShow(c), configSchema(c))
 }
 
 func configValidate(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	cmd := &cobra.Command{
-		Use: "validate [FILE]", Short: "Judge settings as serve would, without starting anything",
-		Long: `Judge a file of settings, with the environment and the flags laid over it, as serve
-would. An error names the key, and the line, variable or flag that has set it.`,
-		Example: `  tradepost config validate /etc/tradepost/tradepost.yaml`,
+		Use:   "validate [FILE]",
+		Short: "Validate the configuration without starting a node",
+		Long: `Validate a config file as "tradepost serve" would, with environment variables and flags
+applied on top of it. An error names the invalid key and the line, variable or flag that
+set it.`,
+		Example: `  tradepost node config validate /etc/tradepost/tradepost.yaml`,
 		Args:    cli.Want("[FILE]"),
 	}
 	sf.register(cmd)
@@ -36,35 +39,37 @@ would. An error names the key, and the line, variable or flag that has set it.`,
 			return err
 		}
 		if err := s.CheckStart(); err != nil {
-			c.Note("on this machine the node would not start: %v", err)
+			c.Note("The node would not start on this machine: %v", err)
 		}
-		if configFile(c, &sf) == "" {
-			c.Note("no file was named: only the environment and the flags were judged")
+		if c.ConfigFile(sf.config) == "" {
+			c.Note("No config file specified; validated only environment variables and flags.")
 		}
-		return cli.PrintDone(c, "valid", configFile(c, &sf))
+		return cli.PrintDone(c, "valid", c.ConfigFile(sf.config))
 	}
 	return cmd
 }
 
-// A SettingText is a setting with where its value comes from.
+// A SettingText is a setting, its value and the origin of that value.
 type SettingText struct {
 	Key    string `json:"key"`
 	Value  any    `json:"value"`
-	Origin string `json:"origin"` // default, FILE:LINE, $VARIABLE or --flag
+	Origin string `json:"origin"` // default, DIR/node.json, FILE:LINE, $VARIABLE or --flag
 }
 
 func configShow(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var origin bool
 	cmd := &cobra.Command{
-		Use: "show", Short: "Show the settings that serve would run with",
-		Long: `Show every setting as serve would have it with this file, environment and flags. A node
-that runs is not asked. Secrets are never settings: only the names of their files are.`,
-		Example: `  tradepost config show --origin --config /etc/tradepost/tradepost.yaml`,
+		Use:   "show",
+		Short: "Show the effective configuration",
+		Long: `Show the configuration that "tradepost serve" would use with the given config file,
+environment variables and flags. The command does not contact a running node. The
+configuration never contains secrets, only the paths of the files that store them.`,
+		Example: `  tradepost node config show --origin --config /etc/tradepost/tradepost.yaml`,
 		Args:    cli.Want(),
 	}
 	sf.register(cmd)
-	cmd.Flags().BoolVar(&origin, "origin", false, "say of each value which line, variable or flag has set it")
+	cmd.Flags().BoolVar(&origin, "origin", false, "show the file and line, variable or flag that set each value")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		_, settings, err := tracedSettings(c, &sf, cmd.Flags())
 		if err != nil {
@@ -98,10 +103,11 @@ func settingCell(v any) string {
 	return ""
 }
 
-// tracedSettings is settings with the origin of each, also of the one that an error is about.
+// settingsWithOrigins is like settings, but also returns the origin of each value. If a setting is
+// invalid, its origin is added to the error.
 func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s config.Settings, traced []SettingText, err error) {
 	var lines map[string]int
-	file := configFile(c, sf)
+	file := c.ConfigFile(sf.config)
 	if file != "" {
 		if lines, err = config.SettingLines(file); err != nil {
 			return s, nil, err
@@ -109,7 +115,9 @@ func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s conf
 	}
 	s, err = settings(c, sf, flags)
 	flagged := flagsOf(&s)
-	for _, x := range s.List() {
+	defaults := config.Default()
+	defaultList := defaults.List()
+	for i, x := range s.List() {
 		origin := "default"
 		if name := flagged[x.Field].name; flags.Changed(name) {
 			origin = "--" + name
@@ -117,6 +125,8 @@ func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s conf
 			origin = "$" + x.Variable
 		} else if line := lines[x.Key]; line > 0 {
 			origin = fmt.Sprintf("%s:%d", file, line)
+		} else if err == nil && !reflect.DeepEqual(x.Field, defaultList[i].Field) {
+			origin = s.Path("node.json")
 		}
 		if e, ok := errors.AsType[*crm.Error](err); ok && e.Item == x.Key {
 			e.Item += " (" + origin + ")"
@@ -126,7 +136,7 @@ func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s conf
 	return s, traced, err
 }
 
-// flagsOf returns name and help of the flags, by pointers to the fields of s that they set.
+// flagsByField maps a pointer to each field of s to the flag that sets it.
 func flagsOf(s *config.Settings) map[any]settingFlag {
 	out := map[any]settingFlag{}
 	for _, f := range settingFlags {
@@ -140,8 +150,9 @@ func flagsOf(s *config.Settings) map[any]settingFlag {
 
 func configSchema(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "schema", Short: "Print the JSON Schema of a file of settings, for editors and linters",
-		Example: `  tradepost config schema > tradepost.schema.json`,
+		Use:     "schema",
+		Short:   "Print the JSON Schema of the config file",
+		Example: `  tradepost node config schema > tradepost.schema.json`,
 		Args:    cli.Want(),
 		RunE: func(*cobra.Command, []string) error {
 			var s config.Settings

@@ -29,35 +29,38 @@ func debugCommand(c *cli.Env) *cobra.Command {
 	var out string
 	var duration time.Duration
 	cmd := &cobra.Command{
-		Use: "debug", Short: "Collect what somebody needs to help with a node, without records or secrets",
-		Long: `Write a tar.gz with the checks and settings of this machine, and with state, metrics
-and profiles of the node. Only what is on an allow-list gets in: it has names of sites
-and addresses of nodes, but no records, users, keys, tokens or logs. manifest.json
-names each file, and what was withheld of it. What cannot be had is left out, so it
-works while the node is down.`,
-		Example: `  tradepost debug --config /etc/tradepost/tradepost.yaml --duration 1m`,
+		Use:   "debug",
+		Short: "Create a debug bundle for troubleshooting",
+		Long: `Write a tar.gz archive with this machine's preflight checks and configuration, and the
+node's status, metrics and profiles.
+
+Only allowlisted data is included. The bundle contains site names and node addresses,
+but no records, users, keys, tokens or logs. manifest.json lists each file and the
+fields redacted from it. Unavailable data is skipped, so the command also works while
+the node is down.`,
+		Example: `  tradepost operator debug --config /etc/tradepost/tradepost.yaml --duration 1m`,
 		Args:    cli.Want(),
 	}
 	sf.registerPlace(cmd)
-	cmd.Flags().StringVar(&out, "out", "", "file to write (default: tradepost-debug-TIME.tar.gz)")
-	cmd.Flags().DurationVar(&duration, "duration", 10*time.Second, "how long to profile the processor, between two scrapes of the metrics")
+	cmd.Flags().StringVar(&out, "out", "", "output file (default: tradepost-debug-TIME.tar.gz)")
+	cmd.Flags().DurationVar(&duration, "duration", 10*time.Second, "length of the CPU profile; metrics are collected before and after it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if duration <= 0 || duration > api.MaxProfile {
-			return cli.Usage("--duration", "%s is not above 0s and at most %s", duration, api.MaxProfile)
+			return cli.Usage("--duration", "invalid duration %s: must be greater than 0s and at most %s", duration, api.MaxProfile)
 		}
 		s, err := settings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		c.Timeout += duration
-		api, err := localClient(c, cmd, s)
+		api, err := c.LocalClient(s)
 		if err != nil {
 			return err
 		}
 		if out == "" {
 			out = "tradepost-debug-" + c.Now().UTC().Format("20060102-150405") + ".tar.gz"
 		}
-		c.Note("watching the node at %s for %s", c.Asked, duration)
+		c.Note("Collecting data from %s for %s.", c.Asked, duration)
 		return writeBundle(cmd.Context(), c, out, append(machineSources(c, s), nodeSources(api, duration)...))
 	}
 	return cmd
@@ -79,18 +82,19 @@ func writeBundle(ctx context.Context, c *cli.Env, name string, sources []debugbu
 		case f.Missing != "":
 			g.Add(f.Name, "", "missing: "+f.Missing)
 		case f.Withheld != nil:
-			g.Add(f.Name, f.Bytes, "withheld: "+strings.Join(f.Withheld, ", "))
+			g.Add(f.Name, f.Bytes, "redacted: "+strings.Join(f.Withheld, ", "))
 		default:
 			g.Add(f.Name, f.Bytes, "")
 		}
 	}
 	return c.Print(bundleText{cli.SchemaVersion, name, m}, func(w io.Writer) {
 		g.Render(w)
-		fmt.Fprintln(w, "written to", cli.Visible(name))
+		fmt.Fprintln(w, "Wrote", cli.Visible(name))
 	})
 }
 
-// machineSources and nodeSources are the allow-list. Messages of errors are not on it: they may quote a record.
+// machineSources and nodeSources define the allowlist. Error messages are excluded because they may quote
+// record data.
 func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {
 	return []debugbundle.Source{
 		debugbundle.Document("machine/version.json", "version go platform", func(context.Context) (cli.VersionText, error) { return cli.BuildInfo(c), nil }),

@@ -1,14 +1,9 @@
 package agent
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"encoding/pem"
-	"fmt"
 	"net"
-	"net/http"
 	"path/filepath"
 	"slices"
 
@@ -20,7 +15,6 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli/cluster"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
-	"github.com/tradepost-crm/tradepost/server"
 	"github.com/tradepost-crm/tradepost/server/config"
 	"github.com/tradepost-crm/tradepost/server/datadir"
 	"github.com/tradepost-crm/tradepost/server/preflight"
@@ -30,25 +24,27 @@ func preflightCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "preflight", Short: "Look whether this machine is fit for a node, before one starts",
-		Long: `Look at the disk, its speed and room, the clock, limits, ports, certificates and the
-lines to the masters, with the flags or the file that the node will be given. Nothing
-is changed. The exit code is 1 if a node would not work here.`,
-		Example: `  tradepost preflight --dir /var/lib/tradepost --http 127.0.0.1:8400
-  tradepost preflight --config /etc/tradepost/tradepost.yaml`,
+		Use:   "preflight",
+		Short: "Run preflight checks before starting a node",
+		Long: `Check that this machine can run a node: disk speed and free space, clock, resource
+limits, ports, certificates and connectivity to the masters. Pass the flags or config
+file that the node will use. The command makes no changes. The exit code is 1 if a check
+fails.`,
+		Example: `  tradepost node preflight --dir /var/lib/tradepost --http 127.0.0.1:8400
+  tradepost node preflight --config /etc/tradepost/tradepost.yaml`,
 		Args: cli.Want(),
 	}
 	sf.register(cmd)
-	role := cmd.Flags().String("role", "", "master or replica, which needs fewer ports (default: as the node in --dir, or master)")
+	role := cmd.Flags().String("role", "", "node role: master or replica, which needs fewer ports (default: the role of the node in --dir, or master)")
 	cli.Complete(cmd, "role", "master", "replica")
-	cli.DetailedFlag(cmd, &detailed, "there is a warning")
+	cli.DetailedFlag(cmd, &detailed, "there are warnings")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := settings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		if !slices.Contains([]string{"", "master", "replica"}, *role) {
-			return cli.Usage("--role", "%q is not master or replica", *role)
+			return cli.Usage("--role", "invalid role %q: must be master or replica", *role)
 		}
 		if id, err := datadir.ReadIdentity(s.Dir); err == nil && *role == "" {
 			*role = string(id.Role)
@@ -57,16 +53,17 @@ is changed. The exit code is 1 if a node would not work here.`,
 		m.Listen, m.Packets = portsOf(s, *role != "replica")
 		found := m.Examine(cmd.Context())
 		if err := s.CheckStart(); err != nil {
-			found = append(found, preflight.Finding{Check: "settings", Grade: preflight.Failure, Found: err.Error(), Remedy: "Mend that setting, or let the node's user read its file."})
+			found = append(found, preflight.Finding{Check: "settings", Grade: preflight.Failure, Found: err.Error(), Remedy: "Fix the setting, or make its file readable by the user that runs the node."})
 		}
 		return cluster.Diagnose(c, found, detailed, unfitHere)
 	}
 	return cmd
 }
 
-const unfitHere = "a node does not work here"
+const unfitHere = "node checks failed"
 
-// machine is what is looked at for a node of these settings, which need not have been made yet.
+// machine returns what the preflight checks examine for a node with settings s. The node need not exist
+// yet.
 func machine(c *cli.Env, s config.Settings) preflight.Machine {
 	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: new(net.Dialer).DialContext}
 	if id, err := datadir.ReadIdentity(s.Dir); err == nil {
@@ -79,7 +76,7 @@ func machine(c *cli.Env, s config.Settings) preflight.Machine {
 	return m
 }
 
-// portsOf returns where a node listens.
+// listenAddresses returns the TCP and UDP addresses that a node listens on.
 func portsOf(s config.Settings, master bool) (tcp, udp []string) {
 	tcp = []string{s.Listen.HTTP}
 	if master || s.Relay {
@@ -94,64 +91,33 @@ func portsOf(s config.Settings, master bool) (tcp, udp []string) {
 	return tcp, udp
 }
 
-// localClient is client with address and token of the node of these settings, where no others are named.
-func localClient(c *cli.Env, cmd *cobra.Command, s config.Settings) (*client.Client, error) {
-	if _, err := server.ReadAdminToken(s.Dir); err == nil && c.TokenFile == "" {
-		c.TokenFile = filepath.Join(s.Dir, "admin.token")
-	}
-	if c.Addr != cli.DefaultAddr || cmd.Flags().Changed("addr") {
-		return c.Client()
-	}
-	if c.Addr = s.Listen.HTTP; s.WebCert == "" {
-		return c.Client()
-	}
-	c.Addr = "https://" + c.Addr
-	api, err := c.Client()
-	if err == nil {
-		api.HTTP.Transport = &http.Transport{TLSClientConfig: trustOnly(c, s.WebCert), DisableKeepAlives: true}
-	}
-	return api, err
-}
-
-// trustOnly knows a server by the certificate in a file, not by a name: the address at which a node listens is
-// rarely in its certificate, and the names that are may lead to another node.
-func trustOnly(c *cli.Env, file string) *tls.Config {
-	return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(shown tls.ConnectionState) error {
-		text, err := c.ReadFile(file)
-		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-			if bytes.Equal(block.Bytes, shown.PeerCertificates[0].Raw) {
-				return nil
-			}
-		}
-		return cmp.Or(err, fmt.Errorf("it shows another certificate than %s", file))
-	}}
-}
-
 func doctorCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Look what is wrong with the node on this machine, and say what to do",
-		Long: `Look at the machine as preflight does, at what the node says of itself, and at a master
-at the health of the others. Address and token are those of its settings, unless others
-are named. Each finding says what to do. The exit code is 1 if the node does not work,
-or soon will not.`,
+		Use:   "doctor",
+		Short: "Diagnose problems with the node on this machine",
+		Long: `Run the preflight checks, check the node's status and, on a master, check the health of
+the other masters. Each finding includes a suggested fix.
+
+The address and token default to those in the node's configuration. The exit code is 1
+if the node is not working or is about to fail.`,
 		Example: `  tradepost doctor --dir /var/lib/tradepost`,
 		Args:    cli.Want(),
 	}
 	sf.registerPlace(cmd)
-	cli.DetailedFlag(cmd, &detailed, "there is a warning")
+	cli.DetailedFlag(cmd, &detailed, "there are warnings")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := settings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
-		api, err := localClient(c, cmd, s)
+		api, err := c.LocalClient(s)
 		if err != nil {
 			return err
 		}
 		m := machine(c, s)
-		if nodes, err := api.Nodes(cmd.Context()); err == nil { // else those that it knew when it joined
+		if nodes, err := api.Nodes(cmd.Context()); err == nil { // otherwise use the masters saved at join time
 			m.Peers = nil
 			for _, n := range nodes {
 				if n.Role == "master" && n.Status != "removed" && !n.Self {
@@ -167,7 +133,7 @@ or soon will not.`,
 func examineNode(ctx context.Context, c *cli.Env, cl *client.Client) []preflight.Finding {
 	var status api.Status
 	if err := cl.Status(ctx, &status); err != nil {
-		remedy := cmp.Or(cli.Remedies[crm.CodeOf(err)], "Start it, or name its address with --addr; its log says why it stopped.")
+		remedy := cmp.Or(cli.Remedies[crm.CodeOf(err)], "Start the node, or pass its address with --addr. If it stopped, check its log for the cause.")
 		return []preflight.Finding{{Check: "node at " + c.Asked, Grade: preflight.Failure, Found: cli.Reason(err), Remedy: remedy}}
 	}
 	found := cluster.Symptoms(status, c.Now())

@@ -12,19 +12,20 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// firstStartFlags let serve make its node, for containers: they have one command line and no shell.
+// firstStartFlags let serve initialize or join a node on its first start. Containers need this because
+// they run a single command without a shell.
 type firstStartFlags struct{ site, joinFile, role string }
 
 func (ff *firstStartFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&ff.site, "init-site", "", "if --dir holds no node, first do what init --site does; leave it out once the cluster exists")
-	f.StringVar(&ff.joinFile, "join-file", "", "if --dir holds no node, first do what join --file does")
-	f.StringVar(&ff.role, "role", string(auth.RoleReplica), "with --join-file: replica, master or relay")
+	f.StringVar(&ff.site, "init-site", "", "if --dir has no node, first create a cluster at this site, like init --site; omit once the cluster exists")
+	f.StringVar(&ff.joinFile, "join-file", "", "if --dir has no node, first join with the join string in this file, like join --file")
+	f.StringVar(&ff.role, "role", string(auth.RoleReplica), "node role for --join-file: replica, master or relay")
 	cli.Complete(cmd, "role", string(auth.RoleReplica), string(auth.RoleMaster), string(auth.RoleRelay))
 	cmd.MarkFlagsMutuallyExclusive("init-site", "join-file")
 }
 
-// firstStart makes the node if there is none and the flags say how.
+// firstStart creates the node if the data directory has none and --init-site or --join-file is set.
 func firstStart(ctx context.Context, c *cli.Env, ff firstStartFlags, s config.Settings, env config.Env) error {
 	if err := joinRole(ff.role); err != nil || datadir.Exists(s.Dir) || ff.site+ff.joinFile == "" {
 		return err

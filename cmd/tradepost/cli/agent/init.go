@@ -25,7 +25,7 @@ type identityText struct {
 func printIdentity(c *cli.Env, id datadir.Identity, dir string) error {
 	t := identityText{cli.SchemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir}
 	return c.Print(t, func(w io.Writer) {
-		fmt.Fprintf(w, "%s %d at %s of cluster %s, in %s\n", t.Role, t.Node, t.Site, t.Cluster, t.Dir)
+		fmt.Fprintf(w, "Initialized %s %d at site %s of cluster %s in %s\n", t.Role, t.Node, t.Site, t.Cluster, t.Dir)
 	})
 }
 
@@ -33,20 +33,21 @@ func initCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var o server.InitOptions
 	cmd := &cobra.Command{
-		Use: "init --site NAME", Short: "Make the first master of a new cluster",
-		Long: `Make the directory of the first master of a new cluster: its CA, the node's
-certificate, a gossip key and the first API token (admin.token). The cluster
-starts when the directory is first run with tradepost serve.`,
+		Use:   "init --site NAME",
+		Short: "Create a new cluster and its first master",
+		Long: `Initialize the data directory of a new cluster's first master. This creates the cluster
+CA, the node certificate, a gossip key and the first API token (admin.token). Run
+"tradepost serve" afterward to start the cluster.`,
 		Example: `  tradepost init --site hq --city Lisbon --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
 		Args: cli.Want(),
 	}
 	sf.register(cmd)
-	cmd.Flags().StringVar(&o.Site, "site", "", "name of head office's site, such as hq")
-	cmd.Flags().StringVar(&o.Cluster, "cluster", "", "id of the cluster (default: a random one)")
+	cmd.Flags().StringVar(&o.Site, "site", "", "site of the first master, such as hq")
+	cmd.Flags().StringVar(&o.Cluster, "cluster", "", "cluster ID (default: random)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.Site == "" {
-			return cli.Usage("--site", "name the site of head office, such as --site hq")
+			return cli.Usage("--site", "flag is required; pass the site of the first master, such as --site hq")
 		}
 		var err error
 		if o.Settings, err = settings(c, &sf, cmd.Flags()); err != nil {
@@ -56,7 +57,7 @@ starts when the directory is first run with tradepost serve.`,
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", sf.next(o.Settings.Dir, cmd.Flags()))
+		c.Note("Next: %s", sf.next(c, o.Settings.Dir, cmd.Flags()))
 		return printIdentity(c, id, o.Settings.Dir)
 	}
 	return cmd

@@ -12,25 +12,28 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// maxJoinFile bounds what is read as a join string, in bytes.
+// maxJoinFile is the maximum size of a join string file, in bytes.
 const maxJoinFile = 64 << 10
 
 func joinCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var from, role string
 	cmd := &cobra.Command{
-		Use: "join [JOINSTRING | -]", Short: "Make a node of an existing cluster with a join string",
-		Long: `Make the directory of a node of an existing cluster. The join string comes from
-tradepost token create at a master; it is used up by this, and secret until then.
-Other users of this machine can see arguments: - reads it from standard input, and
---file from a file. A token for a master also makes a relay: a master that serves
-the replicas near it, and becomes a voter only when node promote says so.`,
+		Use:   "join [JOINSTRING | -]",
+		Short: "Join a new node to an existing cluster",
+		Long: `Initialize the data directory of a new node in an existing cluster. Get a join string by
+running "tradepost token create" against a master. It works once and must be kept secret
+until then. Other users of this machine can see command arguments, so prefer - (standard
+input) or --file.
+
+A master token also permits --role relay. This creates a master that serves nearby
+replicas and does not vote until you run "tradepost node promote".`,
 		Example: `  tradepost token create --site lisbon | ssh lisbon tradepost join - --dir /var/lib/tradepost`,
 		Args:    cli.Want("[JOINSTRING]"),
 	}
 	sf.register(cmd)
-	cmd.Flags().StringVar(&from, "file", "", "read the join string from this file, - for standard input")
-	cmd.Flags().StringVar(&role, "role", string(auth.RoleReplica), "replica or master, as the token says; relay: a master that serves replicas and never votes")
+	cmd.Flags().StringVar(&from, "file", "", "file that contains the join string, or - for standard input")
+	cmd.Flags().StringVar(&role, "role", string(auth.RoleReplica), "node role: replica or master (must match the token), or relay for a non-voting master")
 	cli.Complete(cmd, "role", string(auth.RoleReplica), string(auth.RoleMaster), string(auth.RoleRelay))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := joinRole(role); err != nil {
@@ -50,16 +53,16 @@ the replicas near it, and becomes a voter only when node promote says so.`,
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", sf.next(s.Dir, cmd.Flags()))
+		c.Note("Next: %s", sf.next(c, s.Dir, cmd.Flags()))
 		return printIdentity(c, id, s.Dir)
 	}
 	return cmd
 }
 
-// joinRole checks --role.
+// validateJoinRole validates the value of --role.
 func joinRole(role string) error {
 	if !slices.Contains([]auth.Role{auth.RoleReplica, auth.RoleMaster, auth.RoleRelay}, auth.Role(role)) {
-		return cli.Usage("--role", "%q is not replica, master or relay", role)
+		return cli.Usage("--role", "invalid role %q: must be replica, master or relay", role)
 	}
 	return nil
 }
@@ -67,11 +70,11 @@ func joinRole(role string) error {
 func joinString(c *cli.Env, args []string, from string) (string, error) {
 	switch {
 	case len(args) == 1 && from != "":
-		return "", cli.Usage("--file", "the join string is given twice")
+		return "", cli.Usage("--file", "the join string was given twice; pass either an argument or --file")
 	case len(args) == 1 && args[0] != "-":
 		return args[0], nil
 	case len(args) == 0 && from == "":
-		return "", cli.Usage("JOINSTRING", "give the join string, - to read it from standard input, or --file")
+		return "", cli.Usage("JOINSTRING", "missing join string; pass it as an argument, pass - to read standard input, or use --file")
 	}
 	b, err := cli.Input(c, from, maxJoinFile)
 	if err != nil {

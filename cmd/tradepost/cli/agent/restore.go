@@ -20,19 +20,19 @@ type restoredText struct {
 	datadir.Restored
 }
 
-const restoreHelp = `All masters must be stopped: while one answers nothing is done, nor where this one
-has newer records than the snapshot. It keeps its identity, and is the only master
-when it is run next; the others join anew, in new directories. What was in the
-directory is moved aside, not deleted. Give the flags that the master was run with,
-such as --sync, here and to serve: a directory does not keep them. A restore that was
-interrupted is finished by the same command.
+const restoreHelp = `Stop all masters first. The restore is refused if any master responds, or if this master
+has newer records than the snapshot. The master keeps its identity and becomes the only
+master on its next start. The others must rejoin with new data directories. Existing
+files are moved aside, not deleted. The data directory stores address flags such as
+--sync; for a new directory, pass them to this command. If a restore is interrupted, run
+the same command again.
 
-Everything decided after the snapshot was taken is gone from the masters. Branches
-find that out by themselves: they keep serving, fetch what differs, and send again
-every edit of theirs that it lacks. What head office edited since is lost; each
-branch logs what it held of that. docs/restore.md has the steps.`
+The masters lose everything committed after the snapshot was taken. Replicas detect this
+automatically: they keep serving, fetch the differences, and resend their own edits that
+the snapshot lacks. Edits made directly on the masters since then are lost; each replica
+logs the ones that it had received. See docs/restore.md for the procedure.`
 
-// restoreFlags are those of both ways to restore.
+// restoreFlags are the flags shared by backup restore and snapshot restore.
 type restoreFlags struct {
 	settingsFlags
 	abandon, giveUp bool
@@ -47,10 +47,15 @@ func (rf *restoreFlags) register(cmd *cobra.Command) {
 func snapshotRestore(c *cli.Env) *cobra.Command {
 	var rf restoreFlags
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Begin a cluster anew from a snapshot, on a master's host", Args: cli.Want("FILE"),
-		Long: "Put a snapshot in place of what the master in --dir had.\n\n" + restoreHelp,
-		Example: `  tradepost snapshot restore before-upgrade.db --dir /var/lib/tradepost
+		Use:   "restore FILE",
+		Short: "Restore a cluster from a snapshot",
+		Long: `Replace the data of the master in --dir with a snapshot. Run this command on that
+master's machine.
+
+` + restoreHelp,
+		Example: `  tradepost operator snapshot restore before-upgrade.db --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
+		Args: cli.Want("FILE"),
 	}
 	rf.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -70,8 +75,9 @@ func restoreInPlace(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.S
 	return restoreSnapshot(c, cmd, rf, s, snapshot)
 }
 
-// mayRestore asks the other masters, the data in s.Dir and the user whether anything speaks against
-// restoring that master into a directory.
+// confirmRestore checks that no other master is running and that s.Dir has no newer records than the
+// snapshot, unless flags skip these checks. It then prompts the user to confirm a restore into the given
+// directory.
 func mayRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Settings, snapshot, into string) error {
 	if !rf.abandon {
 		if err := recovery.Alone(ctx, s, snapshot, config.Env{Now: c.Now}); err != nil {
@@ -83,7 +89,7 @@ func mayRestore(ctx context.Context, c *cli.Env, rf *restoreFlags, s config.Sett
 			return err
 		}
 	}
-	return c.Confirm("make the master in " + into + " the only one, with what the snapshot holds")
+	return c.Confirm("restore the snapshot into " + into + " and make that node the only master")
 }
 
 func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.Settings, snapshot string) error {
@@ -91,41 +97,41 @@ func restoreSnapshot(c *cli.Env, cmd *cobra.Command, rf *restoreFlags, s config.
 	if err != nil {
 		return err
 	}
-	return printRestored(c, s.Dir, done, rf.next(s.Dir, cmd.Flags()))
+	return finishRestore(c, s, done, rf.next(c, s.Dir, cmd.Flags()))
 }
 
-// gone is the flag without which nothing is promoted.
-const gone = "yes-the-voters-are-gone"
+// votersLostFlag is the confirmation flag that raft recover requires.
+const gone = "confirm-voters-lost"
 
 // RaftRecoverCommand returns "operator raft recover".
 func RaftRecoverCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var sure, abandon bool
 	cmd := &cobra.Command{
-		Use: "recover --" + gone, Short: "Make a master the only one, when those that vote are lost for good",
-		Long: `Make the master in --dir the only one of its cluster, with the data that it has:
-when a majority of the voters is lost, and a voter or a relay is left. This is offline.
-The master must be stopped. It keeps its identity; give the flags that it was run
-with here and to serve. A recovery that was interrupted has changed nothing, or is
-finished by the same command, or by serve.
+		Use:   "recover --" + gone,
+		Short: "Recover a cluster that has permanently lost quorum",
+		Long: `Make the master in --dir the only master of its cluster, using the data that it has. Use
+this when a majority of the voters is permanently lost and a voter or relay survives.
+Stop that master first. It keeps its identity; pass the flags that it ran with to this
+command and to "tradepost serve". An interrupted recovery has either changed nothing, or
+is completed by the same command or by "tradepost serve".
 
-Do this only if the masters that vote are gone for good. Nothing is done while a
-master answers; but one that is only cut off does not. If they live there are two
-clusters from now on, each of which decides for itself: a branch goes on with the
-one that it reaches first, changes over to this one when it meets it, and never goes
-back. It sends all its edits again that this one lacks, but what is edited at the
-old masters meanwhile is lost. If a majority of them can be brought back, do that
-instead. See docs/restore.md.`,
-		Example: `  tradepost operator raft recover --yes-the-voters-are-gone --dir /var/lib/tradepost
+Warning: if you can bring back a majority of the voters, do that instead. The command is
+refused if any master responds, but it cannot detect masters that are running and
+unreachable. If they are, you will have two clusters that accept writes independently. A
+replica uses whichever it reaches first, and switches permanently to the recovered
+cluster on first contact. It resends its own missing edits, but edits made directly on
+the old masters in the meantime are lost. See docs/restore.md.`,
+		Example: `  tradepost operator raft recover --confirm-voters-lost --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
 		Args: cli.Want(),
 	}
 	sf.register(cmd)
-	cmd.Flags().BoolVar(&sure, gone, false, "the masters that vote are lost for good, or will never run again")
+	cmd.Flags().BoolVar(&sure, gone, false, "confirm that the voters are permanently lost and will never run again")
 	cmd.Flags().BoolVar(&abandon, cli.AbandonFlag, false, cli.AbandonHelp)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !sure {
-			return cli.Usage("--"+gone, "if the masters that vote still run, or will run again, there would be two clusters: stop them for good, and say --%s", gone)
+			return cli.Usage("--"+gone, "recovery creates two clusters if the old voters are running or start again; shut them down permanently, then pass --%s", gone)
 		}
 		s, err := settings(c, &sf, cmd.Flags())
 		if err != nil {
@@ -140,27 +146,32 @@ instead. See docs/restore.md.`,
 		if err != nil {
 			return err
 		}
-		return printRestored(c, s.Dir, done, sf.next(s.Dir, cmd.Flags()))
+		return finishRestore(c, s, done, sf.next(c, s.Dir, cmd.Flags()))
 	}
 	return cmd
 }
 
-func printRestored(c *cli.Env, dir string, done datadir.Restored, next string) error {
+// finishRestore saves the master's addresses in the new cluster to node.json and prints the result.
+func finishRestore(c *cli.Env, s config.Settings, done datadir.Restored, next string) error {
+	if err := datadir.SaveNetwork(s); err != nil {
+		return err
+	}
+	dir := s.Dir
 	c.Note("Next: %s", next)
 	return c.Print(restoredText{cli.SchemaVersion, dir, done}, func(w io.Writer) {
-		g := cli.Columns("what", "state")
+		g := cli.Columns("field", "value")
 		g.Whole = true
-		g.Add("holds", fmt.Sprintf("rev %d of timeline %d; timeline %d begins", done.Rev, done.Parent, done.Timeline))
+		g.Add("position", fmt.Sprintf("rev %d of timeline %d; new timeline is %d", done.Rev, done.Parent, done.Timeline))
 		if !done.Taken.IsZero() {
-			g.Add("taken", done.Taken.Format("2006-01-02 15:04:05 UTC")+"; what head office edited since is gone")
+			g.Add("created", done.Taken.Format("2006-01-02 15:04:05 UTC")+"; later edits made on the masters are lost")
 		}
-		g.Add("masters", "this one alone"+removedText(done))
-		g.Add("join tokens", fmt.Sprintf("%d had not been used, and cannot be now", done.Tokens))
+		g.Add("masters", "this node only"+removedText(done))
+		g.Add("join tokens", fmt.Sprintf("%d unused tokens invalidated", done.Tokens))
 		if done.Again > 0 {
-			g.Add("erased again", fmt.Sprintf("%d who had been erased after the backup", done.Again))
+			g.Add("erasures reapplied", fmt.Sprintf("%d (people erased after the backup)", done.Again))
 		}
 		if done.Aside != "" {
-			g.Add("old files", done.Aside)
+			g.Add("previous data", done.Aside)
 		}
 		g.Render(w)
 	})
@@ -174,5 +185,5 @@ func removedText(done datadir.Restored) string {
 	for _, n := range done.Removed {
 		names = append(names, fmt.Sprint(n))
 	}
-	return "; removed, to join anew: " + strings.Join(names, ", ")
+	return "; removed nodes that must rejoin: " + strings.Join(names, ", ")
 }

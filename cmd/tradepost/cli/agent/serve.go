@@ -15,13 +15,14 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// afterNode returns how the node of this process has ended, unless it is to restart.
+// restartIfRequested re-executes the binary if the node stopped with server.ErrRestart. Otherwise it
+// returns the error that the node stopped with.
 func afterNode(ctx context.Context, c *cli.Env, dir string, ended error) (err error) {
 	if !errors.Is(ended, server.ErrRestart) {
 		return ended
 	}
-	if ctx.Err() == nil { // else it was told to stop meanwhile
-		err = fmt.Errorf("run the program anew: %w", c.Restart())
+	if ctx.Err() == nil { // otherwise a shutdown signal arrived in the meantime
+		err = fmt.Errorf("restart the process: %w", c.Restart())
 	}
 	if shut := server.ShutVault(dir); crm.CodeOf(shut) != crm.CodeNotFound {
 		return errors.Join(err, shut)
@@ -33,16 +34,20 @@ func serveCommand(c *cli.Env) *cobra.Command {
 	var sf settingsFlags
 	var ff firstStartFlags
 	cmd := &cobra.Command{
-		Use: "serve", Short: "Run the node of a directory until it is told to stop",
-		Long: `Run the node that lives in --dir until SIGTERM or SIGINT. A flag beats a
-TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
---config, which beats the default.`,
-		Example: `  tradepost serve --config /etc/tradepost/tradepost.yaml`,
-		Args:    cli.Want(),
+		Use:   "serve",
+		Short: "Run a node",
+		Long: `Run the node in --dir until it receives SIGTERM or SIGINT.
+
+Settings are taken from these sources, highest precedence first: flags, TRADEPOST_*
+environment variables (such as TRADEPOST_LISTEN_HTTP), the --config file, and defaults.
+Addresses default to those passed to init or join.`,
+		Example: `  tradepost serve --dir /var/lib/tradepost
+  tradepost serve --config /etc/tradepost/tradepost.yaml`,
+		Args: cli.Want(),
 	}
 	sf.register(cmd)
 	ff.register(cmd)
-	dry := cmd.Flags().Bool("dry-run", false, "only look whether the node in --dir would start; a node does so before it restarts")
+	dry := cmd.Flags().Bool("dry-run", false, "check that the node would start, then exit; nodes run this check before a restart")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := settings(c, &sf, cmd.Flags())
 		if err != nil {
@@ -72,11 +77,11 @@ TRADEPOST_ variable (TRADEPOST_LISTEN_HTTP and so on), which beats the file of
 	return cmd
 }
 
-// nodeEnv is the world of a node in this process.
+// nodeEnv returns the clock, logger and fatal error handler for a node that runs in this process.
 func nodeEnv(c *cli.Env, s config.Settings) config.Env {
 	log := logger(c, s)
 	return config.Env{Now: c.Now, Version: c.Version, Logger: log, Fatal: func(err error) {
-		log.Error("the node cannot go on", "error", err)
+		log.Error("fatal error, exiting", "error", err)
 		c.Exit(cli.ExitFailed)
 	}}
 }

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"log/slog"
 	"slices"
 	"strings"
@@ -15,54 +14,54 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// settingsFlags are the flags of the commands that make or run a node. A flag
-// beats the environment, which beats the file, which beats the default.
+// settingsFlags are the flags of the commands that create or run a node. The order of precedence is flags,
+// environment, config file, defaults.
 type settingsFlags struct {
 	config string
 	given  config.Settings
 }
 
-// A settingFlag is a flag for one text of the settings.
+// A settingFlag is the flag for a string setting.
 type settingFlag struct {
 	name, help string
 	of         func(*config.Settings) *string
 }
 
 var settingFlags = []settingFlag{
-	{"dir", "directory of the node's data", func(s *config.Settings) *string { return &s.Dir }},
-	{"http", "listen here for people and programs", func(s *config.Settings) *string { return &s.Listen.HTTP }},
-	{"web-cert", "file with the certificate for --http, and those between it and the CA; read again when it changes", func(s *config.Settings) *string { return &s.WebCert }},
-	{"web-key", "file with the private key of --web-cert", func(s *config.Settings) *string { return &s.WebKey }},
-	{"sync", "master or relay: listen here for replicas, at a master also for joining nodes", func(s *config.Settings) *string { return &s.Listen.Sync }},
-	{"raft", "master: listen here for the other masters", func(s *config.Settings) *string { return &s.Listen.Raft }},
-	{"gossip", "listen here for discovery, UDP and TCP; empty: no gossip", func(s *config.Settings) *string { return &s.Listen.Gossip }},
-	{"advertise-http", "address that others reach --http at", func(s *config.Settings) *string { return &s.Advertise.HTTP }},
-	{"advertise-sync", "address that others reach --sync at", func(s *config.Settings) *string { return &s.Advertise.Sync }},
-	{"advertise-raft", "address that others reach --raft at", func(s *config.Settings) *string { return &s.Advertise.Raft }},
-	{"advertise-gossip", "address that others reach --gossip at", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
-	{"city", "city, shown beside the node", func(s *config.Settings) *string { return &s.City }},
-	{"country", "ISO 3166 code of the country, shown beside the city", func(s *config.Settings) *string { return &s.Country }},
-	{"preset", "master: Raft timing, region or wide", func(s *config.Settings) *string { return &s.Preset }},
-	{"raft-log", "master: Raft log store, wal or bbolt", func(s *config.Settings) *string { return &s.RaftLog }},
-	{"log-level", "debug, info, warn or error", func(s *config.Settings) *string { return &s.LogLevel }},
-	{"log-format", "text or json", func(s *config.Settings) *string { return &s.LogFormat }},
+	{"dir", "data directory of the node", func(s *config.Settings) *string { return &s.Dir }},
+	{"http", "listen address for the web app and API", func(s *config.Settings) *string { return &s.Listen.HTTP }},
+	{"web-cert", "TLS certificate chain file for --http; reloaded when it changes", func(s *config.Settings) *string { return &s.WebCert }},
+	{"web-key", "private key file for --web-cert", func(s *config.Settings) *string { return &s.WebKey }},
+	{"sync", "listen address for replication and, on a master, for joining nodes (masters and relays only)", func(s *config.Settings) *string { return &s.Listen.Sync }},
+	{"raft", "listen address for Raft (masters only)", func(s *config.Settings) *string { return &s.Listen.Raft }},
+	{"gossip", "listen address for gossip, UDP and TCP; empty disables gossip", func(s *config.Settings) *string { return &s.Listen.Gossip }},
+	{"advertise-http", "address to advertise for --http", func(s *config.Settings) *string { return &s.Advertise.HTTP }},
+	{"advertise-sync", "address to advertise for --sync", func(s *config.Settings) *string { return &s.Advertise.Sync }},
+	{"advertise-raft", "address to advertise for --raft", func(s *config.Settings) *string { return &s.Advertise.Raft }},
+	{"advertise-gossip", "address to advertise for --gossip", func(s *config.Settings) *string { return &s.Advertise.Gossip }},
+	{"city", "city of the node, for display", func(s *config.Settings) *string { return &s.City }},
+	{"country", "ISO 3166 country code of the node, for display", func(s *config.Settings) *string { return &s.Country }},
+	{"preset", "timing preset for Raft: region or wide (masters only)", func(s *config.Settings) *string { return &s.Preset }},
+	{"raft-log", "log store for Raft: wal or bbolt (masters only)", func(s *config.Settings) *string { return &s.RaftLog }},
+	{"log-level", "log level: debug, info, warn or error", func(s *config.Settings) *string { return &s.LogLevel }},
+	{"log-format", "log format: text or json", func(s *config.Settings) *string { return &s.LogFormat }},
 }
 
-// A settingSwitch is a flag for what is on or off.
+// A settingSwitch is the flag for a boolean setting.
 type settingSwitch struct {
 	name, help string
 	of         func(*config.Settings) *bool
 }
 
 var settingSwitches = []settingSwitch{
-	{"open-metrics", "serve /metrics without a token", func(s *config.Settings) *bool { return &s.OpenMetrics }},
-	{"relay", "replica: serve other replicas at --sync, as a relay", func(s *config.Settings) *bool { return &s.Relay }},
-	{"web-proxy", "serve --http without TLS also to other machines: a proxy in front has it", func(s *config.Settings) *bool { return &s.WebProxy }},
+	{"open-metrics", "serve /metrics without authentication", func(s *config.Settings) *bool { return &s.OpenMetrics }},
+	{"relay", "act as a relay for other replicas on --sync (replicas only)", func(s *config.Settings) *bool { return &s.Relay }},
+	{"web-proxy", "allow plain HTTP from other machines, for use behind a TLS proxy", func(s *config.Settings) *bool { return &s.WebProxy }},
 }
 
 func (sf *settingsFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&sf.config, "config", "", "YAML file of settings (default: $TRADEPOST_CONFIG, or none)")
+	f.StringVar(&sf.config, "config", "", "YAML config file (default: $TRADEPOST_CONFIG)")
 	defaults := config.Default()
 	for _, s := range settingFlags {
 		f.StringVar(s.of(&sf.given), s.name, *s.of(&defaults), s.help)
@@ -76,27 +75,22 @@ func (sf *settingsFlags) register(cmd *cobra.Command) {
 	cli.Complete(cmd, "log-format", "text", "json")
 }
 
-// registerPlace is register for a command about a node that is there.
+// registerLocation registers only --config and --dir, for commands that operate on an existing node.
 func (sf *settingsFlags) registerPlace(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&sf.config, "config", "", "YAML file of settings (default: $TRADEPOST_CONFIG, or none)")
-	cmd.Flags().StringVar(&sf.given.Dir, "dir", config.Default().Dir, "directory of the node's data")
+	cmd.Flags().StringVar(&sf.config, "config", "", "YAML config file (default: $TRADEPOST_CONFIG)")
+	cmd.Flags().StringVar(&sf.given.Dir, "dir", config.Default().Dir, "data directory of the node")
 }
 
-// configFile returns the file of settings, "" if there is none.
-func configFile(c *cli.Env, sf *settingsFlags) string {
-	path, _ := c.Lookup("TRADEPOST_CONFIG")
-	return cmp.Or(sf.config, path)
-}
-
-// settings lays file, environment and flags over the defaults.
+// settings applies the flags to [cli.Env.NodeSettings] and validates the result.
 func settings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.Settings, error) {
-	s := config.Default()
-	if path := configFile(c, sf); path != "" {
-		if err := s.LoadFile(path); err != nil {
-			return s, err
-		}
+	dir := ""
+	if flags.Changed("dir") {
+		dir = sf.given.Dir
 	}
-	s.LoadEnv(c.Lookup)
+	s, err := c.NodeSettings(sf.config, dir)
+	if err != nil {
+		return s, err
+	}
 	for _, f := range settingFlags {
 		if flags.Changed(f.name) {
 			*f.of(&s) = *f.of(&sf.given)
@@ -107,19 +101,26 @@ func settings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (config.Setti
 			*f.of(&s) = *f.of(&sf.given)
 		}
 	}
-	if s.RaftLog == "memory" { // Validate takes it, for simulations
-		return s, &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: "raft_log", Message: "a log in memory loses decided edits when the master stops: say wal or bbolt"}
+	if s.RaftLog == "memory" { // Validate accepts it, for simulations
+		return s, &crm.Error{Code: crm.CodeInvalid, Op: "read settings", Item: "raft_log", Message: "an in-memory log loses committed edits when the master stops; use wal or bbolt"}
 	}
 	return s, s.Validate()
 }
 
-// next is the command that runs the node just made, with what these flags say
-// of it: they are not kept in its directory.
-func (sf *settingsFlags) next(dir string, flags *pflag.FlagSet) string {
+// rememberedFlags are the flags whose values the data directory stores; see datadir.Network.
+var rememberedFlags = []string{"http", "sync", "raft", "gossip", "advertise-http", "advertise-sync", "advertise-raft", "advertise-gossip"}
+
+// rememberedWithoutConfig are like rememberedFlags, but only while no config file is used.
+var rememberedWithoutConfig = []string{"relay", "web-cert", "web-key", "web-proxy"}
+
+// serveCommandLine returns the command line that starts the node in dir. It repeats the given flags that
+// the data directory does not store.
+func (sf *settingsFlags) next(c *cli.Env, dir string, flags *pflag.FlagSet) string {
 	line := "tradepost serve --dir " + shellWord(dir)
 	flags.Visit(func(f *pflag.Flag) {
 		switch {
-		case f.Name == "dir":
+		case f.Name == "dir", slices.Contains(rememberedFlags, f.Name):
+		case slices.Contains(rememberedWithoutConfig, f.Name) && c.ConfigFile(sf.config) == "":
 		case slices.ContainsFunc(settingSwitches, func(s settingSwitch) bool { return s.name == f.Name }):
 			line += " --" + f.Name
 		case f.Name == "config", slices.ContainsFunc(settingFlags, func(s settingFlag) bool { return s.name == f.Name }):
@@ -129,7 +130,7 @@ func (sf *settingsFlags) next(dir string, flags *pflag.FlagSet) string {
 	return line
 }
 
-// shellWord quotes s where a shell would take it apart.
+// shellQuote quotes s if it is empty or contains characters that are special to a shell.
 func shellWord(s string) string {
 	plain := func(r rune) bool {
 		return strings.ContainsRune("-_./:@%+=,", r) || unicode.IsLetter(r) || unicode.IsDigit(r)
@@ -140,11 +141,12 @@ func shellWord(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// logger returns the log of a node: standard error, as standard output is data.
+// logger returns a node's logger. It writes to standard error, because standard output is reserved for
+// data.
 func logger(c *cli.Env, s config.Settings) *slog.Logger {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(s.LogLevel)); err != nil {
-		panic("log level " + s.LogLevel + " was validated") // by Settings.Validate
+		panic("invalid log level " + s.LogLevel) // Settings.Validate rejects it
 	}
 	options := &slog.HandlerOptions{Level: level}
 	if s.LogFormat == "json" {

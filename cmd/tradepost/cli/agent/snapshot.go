@@ -16,33 +16,35 @@ import (
 type snapshotText struct {
 	SchemaVersion int    `json:"schema_version"`
 	File          string `json:"file"`
-	Announced     bool   `json:"announced,omitempty"` // left out where nobody was told
+	Announced     bool   `json:"announced,omitempty"` // omitted if the snapshot was not announced
 	master.BackupInfo
 }
 
 func snapshotCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "snapshot", Short: "The masters' data of one moment, in a file",
-		Long: `A snapshot is the masters' data of one moment in one file, not encrypted and
-without keys. Take one before an upgrade, or for a backup system of your own.
-tradepost backup keeps encrypted ones on a schedule.`,
+		Use:   "snapshot",
+		Short: "Manage snapshots of the cluster's data",
+		Long: `Manage snapshots. A snapshot is a point-in-time copy of the masters' data in a single
+file. It is not encrypted and contains no keys. Take one before an upgrade, or for your
+own backup system. For scheduled, encrypted backups, use "tradepost backup".`,
 	}, snapshotSave(c), snapshotInspect(c), snapshotAnnounce(c), snapshotRestore(c))
 }
 
 func snapshotSave(c *cli.Env) *cobra.Command {
 	var announce bool
 	cmd := &cobra.Command{
-		Use: "save FILE", Short: "Write a snapshot to a file on this machine", Args: cli.Want("FILE"),
-		Long: `Write the masters' data, as the master at --addr holds it, to a file on this
-machine: the cluster goes on meanwhile. The file is written under another name,
-synced and checked whole, and gets its name only then; a file that exists is not
-replaced.
+		Use:   "save FILE",
+		Short: "Save a snapshot to a local file",
+		Long: `Download a snapshot from the master at --addr. The cluster keeps running. The snapshot
+is written to a temporary file, synced to disk, verified, and then renamed to FILE. An
+existing file is never overwritten.
 
-Ask a follower rather than the leader, and one that is near: while the file is
-on its way, the master keeps what changes meanwhile beside it.`,
-		Example: `  tradepost snapshot save before-upgrade.db`,
+Prefer a nearby follower to the leader: during the download, the master must keep
+concurrent changes in addition to the snapshot's data.`,
+		Example: `  tradepost operator snapshot save before-upgrade.db`,
+		Args:    cli.Want("FILE"),
 	}
-	cmd.Flags().BoolVar(&announce, "announce", false, "the file is your backup: do what snapshot announce does")
+	cmd.Flags().BoolVar(&announce, "announce", false, "also announce the file as a backup, like snapshot announce")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -54,7 +56,7 @@ on its way, the master keeps what changes meanwhile beside it.`,
 		}
 		if announce {
 			if err := api.AnnounceBackup(cmd.Context(), info); err != nil {
-				return fmt.Errorf("%s is a good snapshot, but branches do not know of it (`tradepost snapshot announce` tells them): %w", args[0], err)
+				return fmt.Errorf("saved %s, but could not announce it (retry with `tradepost operator snapshot announce`): %w", args[0], err)
 			}
 		}
 		return printSnapshot(c, args[0], info, announce)
@@ -62,7 +64,8 @@ on its way, the master keeps what changes meanwhile beside it.`,
 	return cmd
 }
 
-// withoutTimeout returns a client for what takes as long as the database is large.
+// withoutTimeout returns a copy of the client without a timeout, for requests whose duration depends on
+// the size of the database.
 func withoutTimeout(api *client.Client) *client.Client {
 	unlimited := *api.HTTP
 	unlimited.Timeout = 0
@@ -71,9 +74,12 @@ func withoutTimeout(api *client.Client) *client.Client {
 
 func snapshotInspect(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "inspect FILE", Short: "Check a snapshot whole and say what it holds", Args: cli.Want("FILE"),
-		Long: `Read a snapshot on this machine whole: its checksum, its structure, every
-invariant of its data, and that it holds what it says. The file is only read.`,
+		Use:   "inspect FILE",
+		Short: "Verify a snapshot and show its metadata",
+		Long: `Read a local snapshot and verify its checksum, its structure, the consistency of its
+data, and that the data matches its metadata. The file is not modified.`,
+		Example: `  tradepost operator snapshot inspect before-upgrade.db`,
+		Args:    cli.Want("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			info, err := server.VerifyBackup(cmd.Context(), args[0])
 			if err != nil {
@@ -86,11 +92,16 @@ invariant of its data, and that it holds what it says. The file is only read.`,
 
 func snapshotAnnounce(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "announce FILE", Short: "Tell the cluster that a snapshot is kept safe as a backup", Args: cli.Want("FILE"),
-		Long: `Check a snapshot whole and tell the cluster, through the master at --addr, that it
-is safe: branches may then forget the edits that it holds. So keep the file, and keep
-it elsewhere: after a restore of anything older a branch may lack edits to send
-again. Scheduled backups are announced by themselves.`,
+		Use:   "announce FILE",
+		Short: "Announce that a snapshot is stored as a backup",
+		Long: `Verify a snapshot and register it as a backup with the master at --addr. Replicas may
+then discard their copies of the edits that it contains.
+
+Keep the file, and store it on another machine. If you restore an older snapshot,
+replicas may no longer have the edits that they need to resend. Scheduled backups are
+announced automatically.`,
+		Example: `  tradepost operator snapshot announce nightly.db`,
+		Args:    cli.Want("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			info, err := server.VerifyBackup(cmd.Context(), args[0])
 			if err != nil {
@@ -110,17 +121,17 @@ again. Scheduled backups are announced by themselves.`,
 
 func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool) error {
 	return c.Print(snapshotText{cli.SchemaVersion, file, announced, b}, func(w io.Writer) {
-		g := cli.Columns("what", "state")
+		g := cli.Columns("field", "value")
 		g.Whole = true
 		g.Add("file", file)
 		g.Add("cluster", b.Cluster)
-		g.Add("holds", fmt.Sprintf("rev %d of timeline %d, raft index %d", b.Rev, b.Timeline, b.RaftIndex))
-		g.Add("taken", inUTC(b.Taken))
-		g.Add("database", cli.Size(b.Size))
-		g.Add("sha256 of it", b.SHA256)
-		g.Add("checked", "whole: every invariant holds")
+		g.Add("position", fmt.Sprintf("rev %d of timeline %d, raft index %d", b.Rev, b.Timeline, b.RaftIndex))
+		g.Add("created", inUTC(b.Taken))
+		g.Add("database size", cli.Size(b.Size))
+		g.Add("database sha256", b.SHA256)
+		g.Add("verified", "all consistency checks passed")
 		if announced {
-			g.Add("announced", "branches may forget the edits that it holds")
+			g.Add("announced", "yes; replicas may discard the edits that it contains")
 		}
 		g.Render(w)
 	})

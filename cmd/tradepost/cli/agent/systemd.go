@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// readyAnyway is how long systemd waits for a node that cannot serve yet: it may need machines that
-	// are started after it.
+	// readyTimeout is how long to wait before reporting READY for a node that cannot serve yet. The node may
+	// depend on machines that start after it.
 	readyAnyway = 15 * time.Second
 	readyPoll   = 100 * time.Millisecond
 	statusEvery = 10 * time.Second
 )
 
-// supervised runs the node and, under systemd, reports on it as sd_notify(3) describes. It never says
-// STOPPING, because the process may go on as a newer binary.
+// runSupervised runs the node and, under systemd, reports its status with sd_notify(3). It never sends
+// STOPPING, because the process may re-execute a newer binary.
 func supervised(ctx context.Context, c *cli.Env, n *server.Node) error {
 	socket, _ := c.Lookup("NOTIFY_SOCKET")
 	if socket == "" {
@@ -40,15 +40,15 @@ func supervised(ctx context.Context, c *cli.Env, n *server.Node) error {
 	reporting.Go(func() {
 		keepNotifying(running, every, n.Status, func(message string) {
 			if err := notifySystemd(socket, message); err != nil {
-				c.Note("systemd was not notified: %v", err)
+				c.Note("Could not notify systemd: %v", err)
 			}
 		})
 	})
 	return n.Run(ctx)
 }
 
-// keepNotifying feeds the watchdog only after the node has told its status, which takes its locks: a
-// node that hangs is restarted, and one that is merely cut off is not.
+// keepNotifying pings the watchdog only after a status call returns. That call takes the node's locks, so
+// systemd restarts a node that hangs, but not one that is only offline.
 func keepNotifying(ctx context.Context, every time.Duration, status func(context.Context) (api.Status, error), notify func(string)) {
 	for began, started := time.Now(), false; ; {
 		s, err := status(ctx)

@@ -18,10 +18,10 @@ import (
 )
 
 func vaultCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "vault", Short: "Keep a branch's data encrypted on its disk"}, vaultMake(c), vaultOpen(c), vaultShut(c), vaultKey(c))
+	return cli.Grouped(&cobra.Command{Use: "encryption", Short: "Manage disk encryption on replicas"}, vaultMake(c), vaultOpen(c), vaultShut(c), vaultKey(c))
 }
 
-// ofDir returns a command about the node in a directory of this machine.
+// localNodeCommand sets up cmd to take no arguments and call run with the settings of a local node.
 func ofDir(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, s config.Settings) error) *cobra.Command {
 	var sf settingsFlags
 	sf.registerPlace(cmd)
@@ -38,15 +38,16 @@ func ofDir(c *cli.Env, cmd *cobra.Command, run func(cmd *cobra.Command, s config
 
 func vaultMake(c *cli.Env) *cobra.Command {
 	return ofDir(c, &cobra.Command{
-		Use: "make", Short: "Encrypt the data of a branch's node, which must be stopped",
-		Long: `Encrypt the data of a branch's node, which must be stopped: either right after
-tradepost join, or later. What is there already is copied into the vault, overwritten
-and removed; that takes as much free space again. Whenever it is interrupted, nothing
-is lost: do it again. A master has to answer.
+		Use:   "enable",
+		Short: "Enable disk encryption on a stopped replica",
+		Long: `Encrypt the data directory of a stopped replica, right after "tradepost join" or at any
+later time. A master must be reachable. Existing data is copied to an encrypted
+directory, then overwritten and deleted, so you need free space equal to its size. If
+the command is interrupted, no data is lost; run it again.
 
-The file system has to be able to encrypt, as ext4 is with its feature encrypt.
-Masters have no vault: encrypt the whole disk there.`,
-		Example: `  tradepost vault make --dir /var/lib/tradepost`,
+The file system must support encryption, such as ext4 with the encrypt feature. This
+command does not support masters; use full-disk encryption for them.`,
+		Example: `  tradepost node encryption enable --dir /var/lib/tradepost`,
 	}, func(cmd *cobra.Command, s config.Settings) error {
 		if err := server.MakeVault(cmd.Context(), s, nodeEnv(c, s)); err != nil {
 			return err
@@ -57,15 +58,18 @@ Masters have no vault: encrypt the whole disk there.`,
 
 func vaultOpen(c *cli.Env) *cobra.Command {
 	return ofDir(c, &cobra.Command{
-		Use: "open", Short: "Open the vault of a node that reaches no master, with a recovery key",
-		Long: `Open the vault of the node in a directory. The masters are asked for its key first.
-If none answers, ring head office: they make a recovery key with tradepost vault key and
-read it to you. It is read from the terminal, or from standard input if that is a file
-or a pipe. tradepost serve, if it waits, goes on at once.
+		Use:   "unlock",
+		Short: "Unlock a replica's data, using a recovery key if offline",
+		Long: `Unlock the encrypted data directory of a local replica. Run this command as the user
+that runs the node.
 
-When the line is back the vault gets another lock, which this recovery key does not open.
-Run it as the user who runs the node.`,
-		Example: `  tradepost vault open --dir /var/lib/tradepost`,
+The command first requests the key from the masters. If none responds, ask an admin to
+run "tradepost node encryption recovery-key" and read you the result. Enter the key at
+the prompt, or provide it on standard input. If "tradepost serve" is waiting for the
+key, it continues immediately.
+
+When the replica is back online, its key is rotated and the recovery key stops working.`,
+		Example: `  tradepost node encryption unlock --dir /var/lib/tradepost`,
 	}, func(cmd *cobra.Command, s config.Settings) error {
 		n, lock, err := server.VaultLock(s.Dir)
 		if err != nil {
@@ -73,23 +77,24 @@ Run it as the user who runs the node.`,
 		}
 		err = server.AskVault(cmd.Context(), s, nodeEnv(c, s))
 		if err == nil {
-			return cli.PrintDone(c, "opened", s.Dir)
+			return cli.PrintDone(c, "unlocked", s.Dir)
 		}
 		if crm.CodeOf(err) != crm.CodeUnavailable || c.NoInput {
 			return err
 		}
 		c.Note("%v", err)
-		c.Note("Ring head office. They make a recovery key at a master:")
-		c.Note("  tradepost vault key %d --lock %s --reason \"who rings, and why\"", n, lock)
-		c.Note("Type what they read to you, 8 groups of 6 digits:")
+		c.Note("Ask an admin to generate a recovery key on a master:")
+		c.Note("  tradepost node encryption recovery-key %d --lock %s --reason \"REASON\"", n, lock)
+		c.Note("Enter the recovery key (8 groups of 6 digits):")
 		if err := enterKey(c, s.Dir); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "opened", s.Dir)
+		return cli.PrintDone(c, "unlocked", s.Dir)
 	})
 }
 
-// enterKey reads recovery keys until one opens the vault in dir. From a pipe it reads one.
+// enterKey prompts for recovery keys until one unlocks dir. If standard input is not a terminal, it tries
+// only one.
 func enterKey(c *cli.Env, dir string) error {
 	lines := bufio.NewScanner(io.LimitReader(c.Stdin, 1<<16))
 	for lines.Scan() {
@@ -101,44 +106,50 @@ func enterKey(c *cli.Env, dir string) error {
 			return err
 		}
 		c.Note("%v", err)
-		c.Note("Once more:")
+		c.Note("Try again:")
 	}
-	return &crm.Error{Code: fscrypt.CodeShut, Op: "open vault", Item: dir, Message: "no recovery key came in, so it stays shut", Err: lines.Err()}
+	return &crm.Error{Code: fscrypt.CodeShut, Op: "unlock data directory", Item: dir, Message: "no recovery key was entered, so the directory is still locked", Err: lines.Err()}
 }
 
 func vaultShut(c *cli.Env) *cobra.Command {
 	return ofDir(c, &cobra.Command{
-		Use: "shut", Short: "Shut the vault of a stopped node",
-		Long: `Take the key of a node's vault out of this machine's memory. A node does so itself when
-it stops; this is for after tradepost vault open, or when the node was killed.`,
-		Example: `  tradepost vault shut --dir /var/lib/tradepost`,
+		Use:   "lock",
+		Short: "Lock the encrypted data of a stopped replica",
+		Long: `Remove a replica's disk encryption key from this machine's memory. A node does this
+automatically when it stops. Use this command after "tradepost node encryption unlock",
+or if the node was killed.`,
+		Example: `  tradepost node encryption lock --dir /var/lib/tradepost`,
 	}, func(_ *cobra.Command, s config.Settings) error {
 		if err := server.ShutVault(s.Dir); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "shut", s.Dir)
+		return cli.PrintDone(c, "locked", s.Dir)
 	})
 }
 
 func vaultKey(c *cli.Env) *cobra.Command {
 	var lock, reason string
 	cmd := &cobra.Command{
-		Use: "key NODE", Short: "Make a recovery key for a branch that reaches no master",
-		Long: `Make the recovery key of a branch's node at a master, for a lock that the branch shows.
-It is on record that you have, and why. Be sure whom you talk to: whoever has the key and
-the machine reads its data. A node that was removed gets none.`,
-		Example: `  tradepost vault key 7 --lock 3735928559-1 --reason "Ana rings from Lisbon, line down since 8"`,
-		Args:    cli.Want("NODE"),
+		Use:   "recovery-key NODE",
+		Short: "Generate a recovery key for an offline replica",
+		Long: `Generate a recovery key for the lock ID that a replica displays. Run this command
+against a master. The request and its reason are recorded.
+
+Verify the identity of the person who asks for the key: anyone with the key and the
+machine can read its data. A removed node cannot get a recovery key.`,
+		Example:           `  tradepost node encryption recovery-key lisbon --lock 3735928559-1 --reason "WAN outage, requested by Ana"`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
-	cmd.Flags().StringVar(&lock, "lock", "", "the two numbers that tradepost vault open shows at the branch")
-	cmd.Flags().StringVar(&reason, "reason", "", "who asks for it, and why")
+	cmd.Flags().StringVar(&lock, "lock", "", "lock ID that node encryption unlock displays on the replica")
+	cmd.Flags().StringVar(&reason, "reason", "", "name of the requester and reason for the request")
 	for _, name := range []string{"lock", "reason"} {
 		if err := cmd.MarkFlagRequired(name); err != nil {
 			panic(err)
 		}
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := cluster.NodeNumber(args[0])
+		number, err := cli.ResolveNode(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
@@ -147,7 +158,7 @@ the machine reads its data. A node that was removed gets none.`,
 			return err
 		}
 		it, err := cluster.ReplicaRecord(cmd.Context(), cl, number)
-		if err != nil && crm.CodeOf(err) != crm.CodeGuard { // the master says what holds of one that was removed
+		if err != nil && crm.CodeOf(err) != crm.CodeGuard { // for a removed node, let the master return the error
 			return err
 		}
 		key, err := cl.RecoveryKey(cmd.Context(), it.ID, lock, reason)

@@ -17,7 +17,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
-// rolloutFlags are those of the commands that begin a rollout.
+// rolloutFlags are the flags of the commands that start a rollout.
 type rolloutFlags struct {
 	api.RolloutOptions
 	detach  bool
@@ -25,27 +25,31 @@ type rolloutFlags struct {
 }
 
 func (r *rolloutFlags) register(f *pflag.FlagSet) {
-	f.DurationVar(&r.Hold, "hold", api.DefaultHold, "how long the nodes are watched with 10, 50 and 100 % of the clients")
-	f.BoolVar(&r.DryRun, "dry-run", false, "check everything and show the steps, but begin nothing")
-	f.BoolVar(&r.detach, "detach", false, "return at once; the masters go on")
-	f.StringVar(&r.bundles, "bundles", ".", "directory for the bundles of new sites")
+	f.DurationVar(&r.Hold, "hold", api.DefaultHold, "time to monitor the nodes at each traffic stage (10%, 50% and 100% of clients)")
+	f.BoolVar(&r.DryRun, "dry-run", false, "validate the plan and show its steps without applying it")
+	f.BoolVar(&r.detach, "detach", false, "start the rollout and exit without waiting")
+	f.StringVar(&r.bundles, "bundles", ".", "output directory for the install bundles of new sites")
 }
 
 func applyCommand(c *cli.Env) *cobra.Command {
 	var flags rolloutFlags
 	cmd := &cobra.Command{
-		Use: "apply [PLAN]", Short: "Carry out a plan on the running cluster",
-		Long: `Have the masters carry out a plan: add nodes, warm them, verify their digests, shift
-10, 50 and 100 % of the clients, drain what goes, and remove it. For each new site a
-bundle is written, with its join string, its settings and what starts the node.
+		Use:   "apply [PLAN]",
+		Short: "Apply a placement plan to the cluster",
+		Long: `Start a rollout of a saved placement plan. The masters add the new nodes, warm them up,
+verify their digests, shift 10%, 50% and 100% of the clients, then drain and remove the
+old nodes. For each new site, the command writes an install bundle with a join string, a
+config file and startup scripts.
 
-A plan that was edited, or that the cluster has moved away from, is refused. A dead
-master, a full disk or a cut site pauses the rollout until that is over. It goes on
-without this terminal, and under another leader. Without PLAN, or with the same one,
-the command follows the rollout that is under way. Ask a master.`,
+A plan is rejected if it was edited or if the cluster has changed since it was created.
+The rollout pauses while a master is down, a disk is full or a site is offline. It
+continues if you exit this command or the leader changes. Without PLAN, or with the plan
+that is being applied, the command follows the current rollout.
+
+Run this command against a master.`,
 		Example: `  tradepost plan fleet.yaml --save plan.json
   tradepost apply plan.json
-  tradepost placement verify`,
+  tradepost plan verify`,
 		Args: cli.Want("[PLAN]"),
 	}
 	flags.register(cmd.Flags())
@@ -57,7 +61,7 @@ the command follows the rollout that is under way. Ask a master.`,
 		case len(args) == 1:
 			return apply(cmd.Context(), c, api, args[0], flags)
 		case flags.DryRun:
-			return cli.Usage("PLAN", "--dry-run needs one")
+			return cli.Usage("PLAN", "required with --dry-run")
 		}
 		return followRollout(cmd.Context(), c, api, flags)
 	}
@@ -85,10 +89,10 @@ func apply(ctx context.Context, c *cli.Env, cl *client.Client, name string, flag
 	})
 }
 
-// beginRollout shows a plan that the masters would take, asks, has it begun, and follows it.
+// beginRollout shows a validated plan, prompts for confirmation, starts the rollout and follows it.
 func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *planfile.Plan, flags rolloutFlags, begin func() error) error {
 	if flags.DryRun {
-		c.Note("No step breaks quorum, survival or residency. Nothing was begun.")
+		c.Note("Dry run: all steps preserve quorum, fault tolerance and data residency. No changes were made.")
 		return c.Print(cli.List(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
 	}
 	for _, note := range plan.Move.Notes {
@@ -96,7 +100,7 @@ func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *pla
 	}
 	if plan.Changes && !c.Yes {
 		showSteps(c.Stderr, plan.Steps)
-		if err := c.Confirm("change the fleet by these steps"); err != nil {
+		if err := c.Confirm("apply these steps to the cluster"); err != nil {
 			return err
 		}
 	}
@@ -109,9 +113,13 @@ func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *pla
 func placementRollback(c *cli.Env) *cobra.Command {
 	var flags rolloutFlags
 	cmd := &cobra.Command{
-		Use: "rollback", Short: "Go back to where the last rollout began",
-		Long: `End the last rollout where it is, finished or not, and go back to the fleet before it,
-by the same safe steps. A node that was removed has to join anew, and gets a bundle.`,
+		Use:   "rollback",
+		Short: "Roll back the last rollout",
+		Long: `Stop the last rollout if it is still running, and return the cluster to its previous
+placement with the same safety checks. A node that was removed must rejoin; the command
+writes an install bundle for it.`,
+		Example: `  tradepost plan rollback --dry-run
+  tradepost plan rollback`,
 		Args: cli.Want(),
 	}
 	flags.register(cmd.Flags())
@@ -134,16 +142,19 @@ by the same safe steps. A node that was removed has to join anew, and gets a bun
 
 func placementAbort(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "abort", Short: "End a rollout where it is, so that another plan can be applied",
-		Long: `End the rollout that is under way. The fleet stays as the last step has left it, which
-is safe; the next plan begins there, and rollback still leads back.`,
-		Args: cli.Want(),
+		Use:   "abort",
+		Short: "Abort the current rollout",
+		Long: `Abort the current rollout so that another plan can be applied. The cluster stays in the
+safe state that the last step produced, and the next plan starts from there. You can
+still run "tradepost plan rollback".`,
+		Example: `  tradepost plan abort`,
+		Args:    cli.Want(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
 			}
-			if err := c.Confirm("end the rollout where it is"); err != nil {
+			if err := c.Confirm("abort the current rollout"); err != nil {
 				return err
 			}
 			if err := api.AbortRollout(cmd.Context()); err != nil {
@@ -163,13 +174,14 @@ func printProgress(c *cli.Env, p api.Progress) error {
 }
 
 func showProgress(w io.Writer, p api.Progress) {
-	fmt.Fprintf(w, "Rollout %d is %s: %d of %d steps.\n", p.Serial, p.State, p.Done, p.Steps)
+	fmt.Fprintf(w, "Rollout %d is %s: %d of %d steps completed.\n", p.Serial, p.State, p.Done, p.Steps)
 }
 
-// adoptFleet has the wish begin at the running cluster, as --fleet says.
+// adoptFleet sets the spec's current placement from the running cluster, if the value of --fleet (source)
+// calls for it.
 func adoptFleet(ctx context.Context, c *cli.Env, wish *planfile.Wish, name, source string) error {
 	if !slices.Contains([]string{"auto", "cluster", "file"}, source) {
-		return cli.Usage("--fleet", "%q is not auto, cluster or file", source)
+		return cli.Usage("--fleet", "invalid value %q: must be auto, cluster or file", source)
 	}
 	if source == "file" || source == "auto" && len(wish.Now().Sites) > 0 {
 		return nil
@@ -180,7 +192,7 @@ func adoptFleet(ctx context.Context, c *cli.Env, wish *planfile.Wish, name, sour
 	}
 	fleet, err := api.FleetToPlan(ctx)
 	if err != nil {
-		c.Note("What stands now was asked of the cluster; --fleet file plans without it.")
+		c.Note("Could not read the current placement from the cluster. Pass --fleet file to plan without it.")
 		return err
 	}
 	if err := wish.Adopt(fleet); err != nil {

@@ -16,7 +16,14 @@ import (
 )
 
 func autopilotCommand(c *cli.Env) *cobra.Command {
-	get := &cobra.Command{Use: "get", Short: "Show when a master is healthy, gets a vote and is removed", Args: cli.Want()}
+	get := &cobra.Command{
+		Use:   "get",
+		Short: "Show the autopilot policy",
+		Long: `Show the policy that determines when a master is healthy, when it becomes a voter and
+when it is removed.`,
+		Example: `  tradepost operator autopilot get`,
+		Args:    cli.Want(),
+	}
 	get.RunE = cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
 		p, err := api.AutopilotPolicy(ctx)
 		if err != nil {
@@ -24,23 +31,23 @@ func autopilotCommand(c *cli.Env) *cobra.Command {
 		}
 		return printPolicy(c, p)
 	})
-	return cli.Grouped(&cobra.Command{Use: "autopilot", Short: "The health of the masters, and what the leader does about it"}, get, autopilotSet(c), autopilotState(c))
+	return cli.Grouped(&cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}, get, autopilotSet(c), autopilotState(c))
 }
 
-// policyFlags are the members of a policy, each by a pointer to it.
+// policyFlags has one flag per policy field. The function of returns a pointer to the field.
 var policyFlags = []struct {
 	name, help string
 	of         func(*api.AutopilotPolicy) any
 }{
-	{"last-contact", "a healthy master is silent so long at most, plus four round trips", func(p *api.AutopilotPolicy) any { return &p.LastContact }},
-	{"max-trailing", "entries of the log that a healthy master may lack", func(p *api.AutopilotPolicy) any { return &p.MaxTrailing }},
-	{"stabilization", "a master is healthy so long before it gets a vote", func(p *api.AutopilotPolicy) any { return &p.Stabilization }},
-	{"dead-after", "a voter that is silent so long is removed, once replaced; 0s: never", func(p *api.AutopilotPolicy) any { return &p.DeadAfter }},
-	{"min-quorum", "healthy voters that such a removal must leave", func(p *api.AutopilotPolicy) any { return &p.MinQuorum }},
+	{"last-contact", "maximum time without contact for a healthy master, plus four round trips", func(p *api.AutopilotPolicy) any { return &p.LastContact }},
+	{"max-trailing", "maximum number of log entries that a healthy master may lag behind", func(p *api.AutopilotPolicy) any { return &p.MaxTrailing }},
+	{"stabilization", "time that a master must be healthy before it becomes a voter", func(p *api.AutopilotPolicy) any { return &p.Stabilization }},
+	{"dead-after", "time after which an unreachable voter is removed, once replaced; 0s disables removal", func(p *api.AutopilotPolicy) any { return &p.DeadAfter }},
+	{"min-quorum", "minimum number of healthy voters that must remain after a removal", func(p *api.AutopilotPolicy) any { return &p.MinQuorum }},
 }
 
 func printPolicy(c *cli.Env, p api.AutopilotPolicy) error {
-	g := cli.Columns("setting", "value", "meaning")
+	g := cli.Columns("setting", "value", "description")
 	g.Whole = true
 	for _, f := range policyFlags {
 		value := f.of(&p)
@@ -55,8 +62,10 @@ func printPolicy(c *cli.Env, p api.AutopilotPolicy) error {
 func autopilotSet(c *cli.Env) *cobra.Command {
 	var given api.AutopilotPolicy
 	cmd := &cobra.Command{
-		Use: "set", Short: "Change the autopilot's policy at all masters",
-		Long:    `Change what the flags name, and leave the rest. Ask any master.`,
+		Use:   "set",
+		Short: "Update the autopilot policy",
+		Long: `Update the autopilot policy for all masters. Only the settings that you pass are
+changed. Run this command against any master.`,
 		Example: `  tradepost operator autopilot set --stabilization 30s --dead-after 24h`,
 		Args:    cli.Want(),
 	}
@@ -76,7 +85,7 @@ func autopilotSet(c *cli.Env) *cobra.Command {
 			}
 		}
 		if len(changes) == 0 {
-			return cli.Usage("", "say what is to change, such as --stabilization 30s")
+			return cli.Usage("", "no settings to update; pass at least one flag, such as --stabilization 30s")
 		}
 		p, err := cl.SetAutopilotPolicy(ctx, changes)
 		if err != nil {
@@ -90,12 +99,14 @@ func autopilotSet(c *cli.Env) *cobra.Command {
 func autopilotState(c *cli.Env) *cobra.Command {
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "state", Short: "Show how each master is, and how many may still fail",
-		Long: `Show the masters as their leader sees them. Ask any master. While none leads,
-tradepost operator raft list-peers still answers.`,
-		Args: cli.Want(),
+		Use:   "state",
+		Short: "Show the health and failure tolerance of the masters",
+		Long: `Show the health of each master as seen by the leader. Run this command against any
+master. If there is no leader, use "tradepost operator raft list-peers" instead.`,
+		Example: `  tradepost operator autopilot state`,
+		Args:    cli.Want(),
 	}
-	cli.DetailedFlag(cmd, &detailed, "a master is not healthy")
+	cli.DetailedFlag(cmd, &detailed, "a master is unhealthy")
 	cmd.RunE = cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
 		s, err := api.Autopilot(ctx)
 		if err != nil {
@@ -108,7 +119,7 @@ tradepost operator raft list-peers still answers.`,
 
 func showHealth(w io.Writer, s api.AutopilotState) {
 	round := func(d api.Duration, to time.Duration) string { return time.Duration(d).Round(to).String() }
-	g := cli.Columns("node", "site", "state", "last contact", "round trip", "trailing", "stable for", "health")
+	g := cli.Columns("node", "site", "state", "last contact", "rtt", "trailing", "stable for", "health")
 	g.Right = []int{3, 4, 5, 6}
 	for _, x := range s.Servers {
 		state, contact, rtt := "nonvoter", round(x.LastContact, time.Millisecond), "unmeasured"

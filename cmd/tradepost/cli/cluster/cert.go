@@ -15,18 +15,20 @@ import (
 )
 
 func certCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "cert", Short: "The certificates of the cluster"}, certList(c), certRotate(c))
+	return cli.Grouped(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c))
 }
 
 func certList(c *cli.Env) *cobra.Command {
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "list", Short: "List when the certificates of the CA and of all nodes end",
-		Long: `List the certificate of the cluster's CA, those of the node that is asked, and those
-of all other nodes as they have told last.`,
-		Args: cli.Want(),
+		Use:   "list",
+		Short: "List certificates and their expiration dates",
+		Long: `List the certificates of the cluster CA and of the node at --addr, and the expiration
+date that each other node last reported.`,
+		Example: `  tradepost operator cert list`,
+		Args:    cli.Want(),
 	}
-	cli.DetailedFlag(cmd, &detailed, "one ends within 14 days")
+	cli.DetailedFlag(cmd, &detailed, "a certificate expires within 14 days")
 	cmd.RunE = cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 		certs, err := cl.Certificates(ctx)
 		if err != nil {
@@ -46,7 +48,7 @@ of all other nodes as they have told last.`,
 			return !x.Ends.IsZero() && x.Ends.Sub(c.Now()) < preflight.CertificateWarning
 		})
 		if ending {
-			c.Note("a certificate ends soon or has ended: `tradepost doctor` at its node says what to do")
+			c.Note("A certificate has expired or expires soon. Run `tradepost doctor` on its node for instructions.")
 		}
 		return cmp.Or(printCertificates(c, certs), cli.Attention(detailed && ending))
 	})
@@ -54,16 +56,16 @@ of all other nodes as they have told last.`,
 }
 
 func printCertificates(c *cli.Env, certs []api.Certificate) error {
-	g := cli.Columns("kind", "node", "site", "ends", "left", "serial")
+	g := cli.Columns("kind", "node", "site", "expires", "remaining", "serial")
 	for _, x := range certs {
 		number, left := "", ago(x.Ends.Sub(c.Now()).Seconds())
 		if x.Node != 0 {
 			number = fmt.Sprint(x.Node)
 		}
 		if x.Ends.IsZero() {
-			left = "not told"
+			left = "unknown"
 		} else if x.Ends.Before(c.Now()) {
-			left = "ended"
+			left = "expired"
 		}
 		g.Add(x.Kind, number, x.Site, timeCell(x.Ends), left, x.Serial)
 	}
@@ -72,12 +74,15 @@ func printCertificates(c *cli.Env, certs []api.Certificate) error {
 
 func certRotate(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "rotate", Short: "Get the node a new certificate now, without a restart",
-		Long: `Get the node at --addr a new certificate for a year. It does so by itself when a third
-of the time is left; a replica has to reach a master for it. The node keeps its key, by
-which its audit log is signed. If the key was stolen, remove the node and join a new
-one: only that has the old certificate refused.`,
-		Args: cli.Want(),
+		Use:   "rotate",
+		Short: "Renew a node's certificate without a restart",
+		Long: `Issue a new one-year certificate for the node at --addr. Nodes renew automatically when
+a third of the validity period remains. A replica must be online to renew.
+
+The node keeps its private key, which also signs its audit log. If the key was stolen,
+remove the node and join a new one. That is the only way to revoke the old certificate.`,
+		Example: `  tradepost operator cert rotate --addr https://lisbon.example.com`,
+		Args:    cli.Want(),
 		RunE: cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 			if err := cl.RotateCertificate(ctx); err != nil {
 				return err

@@ -11,9 +11,10 @@ import (
 // Commands returns the top-level commands of this group. raftRecover is listed under "operator raft"; it
 // belongs to package agent because it works on a data directory.
 func Commands(c *cli.Env, raftRecover *cobra.Command) []*cobra.Command {
+	operator := operatorCommand(c, raftRecover)
+	operator.AddCommand(topCommand(c), certCommand(c), upgradeCommand(c), metricsCommand(c))
 	return []*cobra.Command{
-		statusCommand(c), topCommand(c), nodeCommand(c), siteCommand(c), territoryCommand(c), tokenCommand(c),
-		certCommand(c), upgradeCommand(c), placementCommand(c), applyCommand(c), wanCommand(c), metricsCommand(c),
-		placementPlan(c, "plan FILE"), operatorCommand(c, raftRecover),
+		statusCommand(c), nodeCommand(c), siteCommand(c), territoryCommand(c), tokenCommand(c),
+		placementCommand(c), applyCommand(c), wanCommand(c), operator,
 	}
 }

@@ -26,18 +26,24 @@ type decommissionedText struct {
 func nodeDecommission(c *cli.Env) *cobra.Command {
 	var stolen, force bool
 	cmd := &cobra.Command{
-		Use: "decommission NODE", Short: "Remove a replica, and say what lies on its disk",
-		Long: `Remove a replica for good, and list what it held: the territories, the records, and
-the people whose passwords lie there, hashed. Drain it first: one that is not drained
-may have edits that no master has, and is removed only with --force or --stolen.
+		Use:   "decommission NODE",
+		Short: "Remove a replica and report the data on its disk",
+		Long: `Permanently remove a replica and list the data on its disk: territories, records and
+password hashes. Drain the replica first. An undrained replica may have edits that no
+master has received, so removing it requires --force or --stolen.
 
-With --stolen the keys of sealed fields that it held are made anew too, and all values
-in its territories are sealed under the new ones: whoever has read the old keys from the memory of the machine reads
-nothing that is entered from then on. Ask a master.`,
-		Args: cli.Want("NODE"),
+With --stolen, the command also rotates the field encryption keys that the replica had,
+and all values in its territories are re-encrypted. An attacker who extracted the old
+keys from the machine's memory cannot read values that are entered afterward.
+
+Run this command against a master.`,
+		Example: `  tradepost node decommission lisbon
+  tradepost node decommission lisbon --stolen`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
-	cmd.Flags().BoolVar(&stolen, "stolen", false, "somebody else has the machine: make new keys, and say what to do")
-	cmd.Flags().BoolVar(&force, "force", false, "also if it is not drained: edits that only it has are given up")
+	cmd.Flags().BoolVar(&stolen, "stolen", false, "treat the machine as stolen: rotate its keys and print the next steps")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if it is not drained, discarding its pending edits")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
 		cl, n, err := namedNode(ctx, c, args[0])
@@ -46,15 +52,15 @@ nothing that is entered from then on. Ask a master.`,
 		}
 		number := n.Node
 		it, err := ReplicaRecord(ctx, cl, number)
-		removed := stolen && crm.CodeOf(err) == crm.CodeGuard // before anybody knew who has it, or by this command, which was interrupted
+		removed := stolen && crm.CodeOf(err) == crm.CodeGuard // removed before the theft was known, or by an interrupted run of this command
 		if err != nil && !removed {
 			return err
 		}
 		if !n.Drain.Done() && !force && !stolen {
-			return &crm.Error{Code: crm.CodeGuard, Item: "node " + args[0], Message: fmt.Sprintf("it is not drained, and edits that only it has would be lost: "+
-				"run `tradepost node drain %d` first, or say --force to give them up", number)}
+			return &crm.Error{Code: crm.CodeGuard, Item: "node " + args[0], Message: fmt.Sprintf("the node is not drained, so its pending edits would be lost; "+
+				"run `tradepost node drain %d` first, or pass --force to discard them", number)}
 		}
-		if err := c.Confirm("remove node " + args[0] + " for good"); err != nil {
+		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}
 		if !removed {
@@ -64,7 +70,7 @@ nothing that is entered from then on. Ask a master.`,
 		}
 		if stolen {
 			if _, err := cl.RotateKeys(ctx, number); err != nil {
-				return fmt.Errorf("the node is removed, but the keys are the old ones; do the same again: %w", err)
+				return fmt.Errorf("the node was removed, but key rotation failed; run the command again: %w", err)
 			}
 		}
 		return printHeld(ctx, c, cl, decommissionedText{SchemaVersion: cli.SchemaVersion, Stolen: stolen, Held: api.Held{Node: number}})
@@ -74,24 +80,24 @@ nothing that is entered from then on. Ask a master.`,
 
 func printHeld(ctx context.Context, c *cli.Env, api *client.Client, t decommissionedText) (err error) {
 	if t.Held, err = api.Held(ctx, t.Node); err != nil {
-		return fmt.Errorf("the node is removed; what it held could not be listed: %w", err)
+		return fmt.Errorf("the node was removed, but its data could not be listed: %w", err)
 	}
 	return c.Print(t, func(w io.Writer) {
-		fmt.Fprintf(w, "Node %d of %s is removed: its certificate is refused from now on.\n\n", t.Node, t.Site)
-		fmt.Fprintf(w, "Its disk holds the territories %s, and what all branches share:\n", cmp.Or(strings.Join(t.Territories, ", "), "(none)"))
+		fmt.Fprintf(w, "Removed node %d at %s. Its certificate is no longer accepted.\n\n", t.Node, t.Site)
+		fmt.Fprintf(w, "Its disk contains shared data and these territories: %s\n", cmp.Or(strings.Join(t.Territories, ", "), "(none)"))
 		g := cli.Columns("entity", "records")
 		for _, name := range slices.Sorted(maps.Keys(t.Records)) {
 			g.Add(name, t.Records[name])
 		}
 		g.Render(w)
-		fmt.Fprintf(w, "\nSealed values: %d. Their keys were never on the disk.\nPeople whose passwords lie there, hashed: %d\n", t.Sealed, t.Users)
+		fmt.Fprintf(w, "\nEncrypted values: %d (the keys were never stored on the disk)\nPassword hashes: %d\n", t.Sealed, t.Users)
 		if t.Stolen {
 			fmt.Fprint(w, `
-New keys are made for these territories, and their sealed values will be under them within the hour. Now:
-  1. Have everybody choose a new password: those on the disk can be guessed at leisure.
-  2. Tell your data-protection officer what is listed here: a report may be due in 72 hours.
-  3. See what was looked at there before it was stolen: tradepost audit query at other nodes, and the last head of its log.
-  4. Export the keys again: tradepost key export.
+The keys of these territories were rotated. Values will be re-encrypted within an hour. Next steps:
+  1. Have all users set a new password. The hashes on the disk can be cracked offline.
+  2. Send this list to your data protection officer. A breach report may be due within 72 hours.
+  3. Review access before the theft: run tradepost audit query on other nodes, and check the node's last audit log head.
+  4. Export the new keys: tradepost operator key export.
 `)
 		}
 	})

@@ -16,18 +16,21 @@ import (
 func nodeDiscover(c *cli.Env) *cobra.Command {
 	var role, site, key string
 	cmd := &cobra.Command{
-		Use: "discover", Short: "List the nodes that a client is sent to, the nearest healthy one first", Args: cli.Want(),
-		Long: `List the nodes that serve a role and hold the territories of a site, in the order in
-which clients try them. Any node answers, also one that is cut off.
+		Use:   "discover",
+		Short: "List the nodes that serve a site, nearest healthy first",
+		Long: `List the nodes that serve a role and store a site's territories, in the order in which
+clients try them. You can run this command against any node, even one that is offline.
 
-Commands on records go to the next of them when the node at --addr does not serve, if
-they have a token for it: a connector's holds everywhere, and --token-file may have
-further lines "URL TOKEN". See docs/discovery.md.`,
+If the node at --addr is unavailable, record commands fail over to the next node for
+which they have a token. A service account's API key is valid on every node, and
+--token-file may contain additional lines of the form "URL TOKEN". See
+docs/discovery.md.`,
 		Example: `  tradepost node discover --site lisbon --role application`,
+		Args:    cli.Want(),
 	}
-	cmd.Flags().StringVar(&role, "role", string(discovery.Platform), "application (the browser app) or platform (the API)")
-	cmd.Flags().StringVar(&site, "site", "", "where the client is (default: at the node that is asked)")
-	cmd.Flags().StringVar(&key, "client", "", "the client's name, which decides when a shift moves it (default: yours)")
+	cmd.Flags().StringVar(&role, "role", string(discovery.Platform), "service role: application (the web app) or platform (the API)")
+	cmd.Flags().StringVar(&site, "site", "", "site of the client (default: the site of the node at --addr)")
+	cmd.Flags().StringVar(&key, "client", "", "client name, which determines when a traffic shift moves it (default: your name)")
 	cli.Complete(cmd, "role", string(discovery.Application), string(discovery.Platform))
 	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -40,7 +43,7 @@ further lines "URL TOKEN". See docs/discovery.md.`,
 			return err
 		}
 		if slices.ContainsFunc(d.Nodes, func(e discovery.Endpoint) bool { return e.URL == "" }) {
-			c.Note("nobody is sent to a node without an address; `tradepost node set NODE --url https://…` gives it one")
+			c.Note("Nodes without a URL receive no clients. Set one with `tradepost node set NODE --url https://…`.")
 		}
 		return c.Print(cli.One(d), endpointGrid(d.Nodes).Render)
 	}
@@ -50,14 +53,14 @@ further lines "URL TOKEN". See docs/discovery.md.`,
 func endpointGrid(nodes []discovery.Endpoint) *cli.Grid {
 	g := cli.Columns("node", "site", "url", "rtt", "state")
 	for _, e := range nodes {
-		rtt, state := "unmeasured", "serves"
+		rtt, state := "unmeasured", "serving"
 		if e.Local {
 			rtt = "same site"
 		} else if e.RTTMillis > 0 {
 			rtt = fmt.Sprintf("%.1f ms", e.RTTMillis)
 		}
 		if e.Standby {
-			state = "stands by"
+			state = "standby"
 		}
 		g.Add(e.Node, e.Site, e.URL, rtt, cmp.Or(e.Trouble, state))
 	}
@@ -69,17 +72,21 @@ func nodeSet(c *cli.Env) *cobra.Command {
 	var start, stop []string
 	change := api.NodeChange{Services: map[discovery.Role]discovery.Service{}}
 	cmd := &cobra.Command{
-		Use: "set NODE", Short: "Give a node its address for clients, and start or stop its roles", Args: cli.Want("NODE"),
-		Long: `Say where clients reach a node, and start or stop roles while it runs. Clients send
-their tokens to that address, so only an admin sets it, never the node. Ask a master.`,
+		Use:   "set NODE",
+		Short: "Set a node's client URL and start or stop its roles",
+		Long: `Set the URL that clients use to reach a node, or start and stop its service roles
+without a restart. Clients send their tokens to this URL, so only an admin can set it; a
+node cannot set its own. Run this command against a master.`,
 		Example: `  tradepost node set 4 --url https://lisbon.example.com
   tradepost node set 2 --stop application`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
 	f := cmd.Flags()
-	f.StringVar(&url, "url", "", `where clients are sent, as https://lisbon.example.com; "" for nowhere`)
-	f.StringSliceVar(&start, "start", nil, "a role to serve: application or platform")
-	f.StringSliceVar(&stop, "stop", nil, "a role to serve no more")
-	f.BoolVar(&change.Force, "force", false, "stop a role also if its clients have no other node")
+	f.StringVar(&url, "url", "", `URL for clients, such as https://lisbon.example.com; "" removes it`)
+	f.StringSliceVar(&start, "start", nil, "role to start: application or platform")
+	f.StringSliceVar(&stop, "stop", nil, "role to stop: application or platform")
+	f.BoolVar(&change.Force, "force", false, "stop a role even if no other node can serve its clients")
 	cmd.MarkFlagsOneRequired("url", "start", "stop")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.Changed("url") {
@@ -90,7 +97,7 @@ their tokens to that address, so only an admin sets it, never the node. Ask a ma
 		}
 		for _, role := range stop {
 			if slices.Contains(start, role) {
-				return cli.Usage(role, "it is to be both started and stopped")
+				return cli.Usage(role, "cannot start and stop the same role")
 			}
 			change.Services[discovery.Role(role)] = discovery.Service{State: discovery.Off}
 		}
@@ -101,7 +108,7 @@ their tokens to that address, so only an admin sets it, never the node. Ask a ma
 		if _, err := cl.ChangeNode(cmd.Context(), n.Node, change); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "changed", "node "+args[0])
+		return cli.PrintDone(c, "updated", "node "+args[0])
 	}
 	return cmd
 }

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// orderDeadline is how long a node is given to answer an order, unless somebody says otherwise.
+	// defaultDeadline is the default time to wait for a node to complete a drain or restart.
 	orderDeadline = 5 * time.Minute
-	// orderPoll is the time between two looks for the answer.
+	// commandPollInterval is how often the CLI checks whether a drain or restart has completed.
 	orderPoll = 200 * time.Millisecond
 )
 
-// namedNode returns the node of that number, as the one at --addr knows it.
+// namedNode resolves a NODE argument and returns that node's status as reported by the node at --addr.
 func namedNode(ctx context.Context, c *cli.Env, number string) (cl *client.Client, n api.NodeText, err error) {
-	if n.Node, err = NodeNumber(number); err != nil {
+	if n.Node, err = cli.ResolveNode(ctx, c, number); err != nil {
 		return nil, n, err
 	}
 	if cl, err = c.Client(); err != nil {
@@ -36,14 +36,19 @@ func namedNode(ctx context.Context, c *cli.Env, number string) (cl *client.Clien
 	if i := slices.IndexFunc(nodes, func(o api.NodeText) bool { return o.Node == n.Node }); i >= 0 {
 		return cl, nodes[i], nil
 	}
-	return cl, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node; tradepost node list shows them"}))
+	return cl, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node; run tradepost node list to see all nodes"}))
 }
 
 func nodeStatus(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "status NODE", Short: "Show what a node serves, and how far its drain or restart is", Args: cli.Want("NODE"),
-		Long: `Show one node as the node at --addr knows it, by the number of node list: its roles,
-its address for clients, how far a drain or restart is, and what it has said of itself.`,
+		Use:   "status NODE",
+		Short: "Show a node's roles, health and drain status",
+		Long: `Show a node's service roles, client URL, drain or restart progress and last health
+report, as known to the node at --addr. NODE is a node number, Raft ID, site name or
+host name.`,
+		Example:           `  tradepost node status lisbon`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, n, err := namedNode(cmd.Context(), c, args[0])
 			if err != nil {
@@ -60,10 +65,10 @@ func writeNodeStatus(w io.Writer, n api.NodeText) {
 			fmt.Fprintf(w, "%-12s %s\n", name, cli.Visible(text))
 		}
 	}
-	line("node", fmt.Sprintf("%d, a %s at %s", n.Node, n.Role, n.Site))
+	line("node", fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
 	line("status", standing(n))
-	line("heard", heard(n, false))
-	line("url", cmp.Or(n.URL, "none, so no clients are sent there"))
+	line("last seen", heard(n, false))
+	line("url", cmp.Or(n.URL, "none (receives no clients)"))
 	for _, role := range discovery.Roles {
 		line(string(role), n.Services[role].String())
 	}
@@ -74,27 +79,27 @@ func writeNodeStatus(w io.Writer, n api.NodeText) {
 		return
 	}
 	if !n.Self && n.ToldSeconds != nil {
-		fmt.Fprintf(w, "\nAs it said %s ago:\n", ago(*n.ToldSeconds))
+		fmt.Fprintf(w, "\nLast report (%s ago):\n", ago(*n.ToldSeconds))
 	}
-	line("program", v.Version)
+	line("version", v.Version)
 	line("not ready", v.NotReady)
-	line("drain waits", v.DrainWaits)
+	line("waiting for", v.DrainWaits)
 	if n.Role == "master" {
-		line("raft", map[bool]string{true: "leads", false: "follows"}[v.Leads])
+		line("raft", map[bool]string{true: "leader", false: "follower"}[v.Leads])
 		return
 	}
-	line("line", map[bool]string{true: "connected to " + v.Above, false: "cut off " + v.Trouble}[v.Connected])
-	line("outbox", cli.Count(v.Unsent, "edit"))
-	line("digests", map[bool]string{true: "differ, and are being repaired", false: "no difference found"}[v.Differs])
+	line("connection", map[bool]string{true: "online, connected to " + v.Above, false: "offline " + v.Trouble}[v.Connected])
+	line("outbox", cli.Count(v.Unsent, "pending edit"))
+	line("digests", map[bool]string{true: "mismatch, repair in progress", false: "no mismatch found"}[v.Differs])
 }
 
 func progressOf(o discovery.Order) string {
-	asked := fmt.Sprintf(" (asked by %s, %s)", o.By, o.At.UTC().Format("2006-01-02 15:04 UTC"))
+	asked := fmt.Sprintf(" (requested by %s, %s)", o.By, o.At.UTC().Format("2006-01-02 15:04 UTC"))
 	switch {
 	case !o.Given():
 		return ""
 	case o.Pending():
-		return "not done yet" + asked
+		return "pending" + asked
 	case o.Done():
 		return "done" + asked
 	}
@@ -105,18 +110,24 @@ func nodeDrain(c *cli.Env) *cobra.Command {
 	var force, detach bool
 	var deadline time.Duration
 	cmd := &cobra.Command{
-		Use: "drain NODE", Short: "Send a node's clients elsewhere, and wait until it holds nothing that others lack", Args: cli.Want("NODE"),
-		Long: `Have a node send its clients to others until node resume, also over restarts. It is
-drained when its requests and imports have ended, and a replica's outbox is empty and
-its digests are the masters', or a master has handed over the lead. It goes on
-replicating, and a master goes on voting. Ask a master.
+		Use:   "drain NODE",
+		Short: "Move clients off a node and wait for its work to finish",
+		Long: `Redirect a node's clients to other nodes until you run "tradepost node resume". The
+drain persists across restarts, and continues if you exit this command.
 
-Ending this command does not end the drain.`,
-		Example: `  tradepost node drain 4 --deadline 10m`,
+A node is drained when its requests and imports have finished. In addition, a replica
+must have an empty outbox and digests that match the masters, and a leader must have
+transferred leadership. A drained node still replicates, and a drained master still
+votes.
+
+Run this command against a master.`,
+		Example:           `  tradepost node drain 4 --deadline 10m`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also if its clients have no other node")
-	cmd.Flags().BoolVar(&detach, "detach", false, "do not wait; node status shows how far it is")
-	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "how long to wait")
+	cmd.Flags().BoolVar(&force, "force", false, "drain even if no other node can serve its clients")
+	cmd.Flags().BoolVar(&detach, "detach", false, "exit without waiting; check progress with node status")
+	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "maximum time to wait")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
 		cl, n, err := namedNode(ctx, c, args[0])
@@ -139,12 +150,17 @@ Ending this command does not end the drain.`,
 
 func nodeResume(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "resume NODE", Short: "Let a drained node serve clients again", Args: cli.Want("NODE"),
-		Long: `End the drain of a node, and withdraw a restart that it has not begun. It serves again
-as soon as it hears of it. Ask a master.
+		Use:   "resume NODE",
+		Short: "Return a drained node to service",
+		Long: `End a node's drain and cancel any restart that has not started. The node serves clients
+again as soon as it receives the command. Run this command against a master.
 
-A drained branch that is cut off can be asked itself. Tell head office: until the line
-is back the masters take it for drained, and removing it would lose its new edits.`,
+If a drained replica is offline, you can run this command against the replica itself. In
+that case, notify the cluster admins: the masters consider it drained until it is back
+online, and removing it would lose its new edits.`,
+		Example:           `  tradepost node resume lisbon`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, n, err := namedNode(cmd.Context(), c, args[0])
 			if err != nil {
@@ -154,15 +170,15 @@ is back the masters take it for drained, and removing it would lose its new edit
 				return err
 			}
 			if n.Drain.Given() {
-				c.Note("at this branch only: tell head office not to remove it, and to run `tradepost node resume %d` at a master", n.Node)
+				c.Note("Resumed locally only. Ask the cluster admins not to remove this node, and to run `tradepost node resume %d` against a master.", n.Node)
 			}
 			return cli.PrintDone(c, "resumed", "node "+args[0])
 		},
 	}
 }
 
-// awaitOrder returns the node once it has carried the order out. The master that is asked may be
-// away meanwhile: it may be that node.
+// awaitCommand waits for a node to complete a drain or restart, and returns its status. It tolerates
+// errors while polling, because the master being polled may be the node that is restarting.
 func awaitOrder(ctx context.Context, c *cli.Env, cl *client.Client, n api.NodeText, deadline time.Duration, order func(api.NodeText) discovery.Order) (api.NodeText, error) {
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
@@ -170,8 +186,8 @@ func awaitOrder(ctx context.Context, c *cli.Env, cl *client.Client, n api.NodeTe
 	for order(n).Pending() {
 		select {
 		case <-ctx.Done():
-			return n, &crm.Error{Code: cli.CodeUnanswered, Item: item, Message: fmt.Sprintf("%s; the order stands until `tradepost node resume %d`",
-				cmp.Or(said, "it has not answered: it is down or cut off"), n.Node)}
+			return n, &crm.Error{Code: cli.CodeUnanswered, Item: item, Message: fmt.Sprintf("%s; the request stays pending until you run `tradepost node resume %d`",
+				cmp.Or(said, "the node did not respond and may be down or offline"), n.Node)}
 		case <-time.After(orderPoll):
 		}
 		nodes, err := cl.Nodes(ctx)
@@ -187,7 +203,7 @@ func awaitOrder(ctx context.Context, c *cli.Env, cl *client.Client, n api.NodeTe
 		}
 	}
 	if !order(n).Done() {
-		return n, &crm.Error{Code: crm.CodeGuard, Item: item, Message: cmp.Or(cli.Visible(order(n).Refusal), "somebody has withdrawn the order")}
+		return n, &crm.Error{Code: crm.CodeGuard, Item: item, Message: cmp.Or(cli.Visible(order(n).Refusal), "the request was canceled")}
 	}
 	return n, nil
 }

@@ -15,16 +15,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
-// A frontierText is a line of the frontier.
+// A frontierText is one row of the frontier: the best plan for a given number of sites.
 type frontierText struct {
-	Extra    int               `json:"extra"` // sites beside those that stand now
+	Extra    int               `json:"extra"` // number of sites in addition to the current ones
 	Sites    []string          `json:"sites"`
-	Cost     float64           `json:"cost"` // a month
+	Cost     float64           `json:"cost"` // per month
 	Value    float64           `json:"value"`
 	Gap      float64           `json:"gap"`
 	Roles    []planfile.Served `json:"roles"`
-	Gained   float64           `json:"gained_ms"`   // of the chosen role's mean wait, against the line before
-	Marginal *float64          `json:"ms_per_unit"` // that, for each unit of the currency that it costs more a month; null: it costs no more
+	Gained   float64           `json:"gained_ms"`   // reduction in the chosen role's mean latency from the previous row
+	Marginal *float64          `json:"ms_per_unit"` // Gained per unit of additional monthly cost; null if the cost does not increase
 }
 
 func placementFrontier(c *cli.Env) *cobra.Command {
@@ -33,19 +33,21 @@ func placementFrontier(c *cli.Env) *cobra.Command {
 	var anew bool
 	var roleName string
 	cmd := &cobra.Command{
-		Use: "frontier FILE", Short: "Show what each further site costs and gains",
-		Long: `Show the best plan with the sites that stand now and 0, 1, 2 … more: what it costs, how
-long people wait, and how many milliseconds the last site gained for each unit of money.
-A number of sites with which the budget or a hard limit cannot be kept has no line.`,
-		Example: "  tradepost placement frontier fleet.yaml --extra 8\n  tradepost placement frontier fleet.yaml --rtt cluster --demand cluster --role platform", Args: cli.Want("FILE"),
+		Use:   "frontier FILE",
+		Short: "Compare the cost and latency of adding more sites",
+		Long: `Show the best plan for the current sites plus 0, 1, 2 or more extra sites. Each row
+shows the monthly cost, the latency, and the milliseconds that the last site saves per
+unit of currency. Site counts that would exceed the budget or a hard limit are omitted.`,
+		Example: "  tradepost plan frontier fleet.yaml --extra 8\n  tradepost plan frontier fleet.yaml --rtt cluster --demand cluster --role platform",
+		Args:    cli.Want("FILE"),
 	}
 	p.flags(cmd.Flags())
-	cmd.Flags().IntVar(&extra, "extra", 6, "further sites at most")
-	cmd.Flags().BoolVar(&anew, "anew", false, "begin without the sites that stand now")
-	cmd.Flags().StringVar(&roleName, "role", "", "whose waiting is shown (default: the role with most requests)")
+	cmd.Flags().IntVar(&extra, "extra", 6, "maximum number of extra sites")
+	cmd.Flags().BoolVar(&anew, "from-scratch", false, "ignore the current sites")
+	cmd.Flags().StringVar(&roleName, "role", "", "role to show latency for (default: the role with the most requests)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if extra < 0 {
-			return cli.Usage("--extra", "%d is not 0 or more", extra)
+			return cli.Usage("--extra", "invalid value %d: must be 0 or greater", extra)
 		}
 		wish, matrix, err := readWish(cmd.Context(), c, args[0], p)
 		if err != nil {
@@ -62,7 +64,7 @@ A number of sites with which the budget or a hard limit cannot be kept has no li
 		name := cmp.Or(roleName, busiestRole(wish))
 		role := slices.IndexFunc(wish.Roles, func(r planfile.Role) bool { return r.Name == name })
 		if role < 0 && roleName != "" {
-			return cli.Usage("--role", "%s names no role %q", args[0], roleName)
+			return cli.Usage("--role", "%s does not define role %q", args[0], roleName)
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), p.limit)
 		defer cancel()
@@ -71,7 +73,7 @@ A number of sites with which the budget or a hard limit cannot be kept has no li
 			return err
 		}
 		for _, n := range undecided {
-			c.Note("the line for %s is missing because time ran out; --limit gives it more", cli.Count(n-standing, "extra site"))
+			c.Note("The search for %s timed out, so its row is missing. Increase --limit.", cli.Count(n-standing, "extra site"))
 		}
 		lines := frontierLines(wish, plans, standing, role)
 		return c.Print(cli.List(lines), func(w io.Writer) { showFrontier(w, lines, role, wish.Currency) })
@@ -109,7 +111,7 @@ func frontierLines(wish *planfile.Wish, plans []*placement.Plan, standing, role 
 }
 
 func showFrontier(w io.Writer, lines []frontierText, role int, currency string) {
-	g := cli.Columns("extra", "a month", "mean", "p50", "p95", "in slo", "ms/"+cli.Cell(cmp.Or(currency, "unit")), "gap", "sites")
+	g := cli.Columns("extra", "cost/month", "mean", "p50", "p95", "in slo", "ms/"+cli.Cell(cmp.Or(currency, "unit")), "gap", "sites")
 	g.Right, g.Whole = []int{0, 1, 2, 3, 4, 5, 6, 7}, true
 	for i, l := range lines {
 		r, marginal, sites := l.Roles[role], "", l.Sites
@@ -123,10 +125,10 @@ func showFrontier(w io.Writer, lines []frontierText, role int, currency string) 
 			marginal, fmt.Sprintf("%.3g %%", 100*l.Gap), strings.Join(sites, ", "))
 	}
 	g.Render(w)
-	fmt.Fprintf(w, "\nRound trips of the role %s, weighed by requests.\n", cli.Cell(lines[0].Roles[role].Name))
+	fmt.Fprintf(w, "\nLatency is the round-trip time for role %s, weighted by requests.\n", cli.Cell(lines[0].Roles[role].Name))
 }
 
-// marked returns the names that are not among others, each behind the mark.
+// prefixMissing returns the names that are not in others, each prefixed with mark.
 func marked(mark string, names, others []string) (out []string) {
 	for _, name := range names {
 		if !slices.Contains(others, name) {

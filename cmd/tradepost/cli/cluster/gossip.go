@@ -13,14 +13,29 @@ import (
 )
 
 func gossipCommand(c *cli.Env) *cobra.Command {
-	members := &cobra.Command{Use: "members", Short: "List the nodes that this one hears of by gossip", Args: cli.Want(), RunE: cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error { return gossipMembers(ctx, c, api) })}
-	keys := &cobra.Command{Use: "list", Short: "List the keys of gossip that this node has, by their names", Args: cli.Want(), RunE: cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error { return gossipKeys(ctx, c, api) })}
+	members := &cobra.Command{
+		Use:     "members",
+		Short:   "List the gossip members known to a node",
+		Example: `  tradepost operator gossip members`,
+		Args:    cli.Want(),
+		RunE:    cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error { return gossipMembers(ctx, c, api) }),
+	}
+	keys := &cobra.Command{
+		Use:     "list",
+		Short:   "List the gossip encryption keys installed on a node",
+		Example: `  tradepost operator gossip list`,
+		Args:    cli.Want(),
+		RunE:    cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error { return gossipKeys(ctx, c, api) }),
+	}
 	rotate := &cobra.Command{
-		Use: "rotate", Short: "Give gossip a new key",
-		Long: `Make a new key of gossip now; one comes by itself every month, and when a node is
-removed. All nodes install it, use it after two minutes, and remove the old one three
-minutes later. A node that is away fetches it when it is back. Ask any master.`,
-		Args: cli.Want(),
+		Use:   "rotate",
+		Short: "Rotate the gossip encryption key",
+		Long: `Generate a new gossip encryption key. Keys also rotate automatically every month and
+whenever a node is removed. All nodes install the new key, start using it after two
+minutes, and delete the old key three minutes later. An offline node fetches the key
+when it reconnects. Run this command against any master.`,
+		Example: `  tradepost operator gossip rotate`,
+		Args:    cli.Want(),
 		RunE: cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
 			if err := api.RotateGossipKey(ctx); err != nil {
 				return err
@@ -28,13 +43,13 @@ minutes later. A node that is away fetches it when it is back. Ask any master.`,
 			return gossipKeys(ctx, c, api)
 		}),
 	}
-	return cli.Grouped(&cobra.Command{Use: "gossip", Short: "The members and keys of gossip"}, members, keys, rotate)
+	return cli.Grouped(&cobra.Command{Use: "gossip", Short: "Manage gossip membership and encryption keys"}, members, keys, rotate)
 }
 
 func gossipOf(ctx context.Context, c *cli.Env, cl *client.Client) (api.Gossip, error) {
 	gossip, err := cl.Gossip(ctx)
 	if err == nil && !gossip.On {
-		c.Note("this node does not gossip; the setting listen.gossip turns that on")
+		c.Note("Gossip is disabled on this node. Set listen.gossip to enable it.")
 	}
 	return gossip, err
 }
@@ -44,7 +59,7 @@ func gossipMembers(ctx context.Context, c *cli.Env, api *client.Client) error {
 	if err != nil {
 		return err
 	}
-	g := cli.Columns("node", "site", "role", "state", "since", "round trip")
+	g := cli.Columns("node", "site", "role", "state", "since", "rtt")
 	for _, m := range gossip.Members {
 		rtt := "unmeasured"
 		if m.RTTMillis > 0 {

@@ -17,33 +17,39 @@ import (
 )
 
 func nodeCommand(c *cli.Env) *cobra.Command {
-	listCmd := &cobra.Command{Use: "list", Short: "List the nodes of the cluster and what this node hears of them", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		nodes, err := cl.Nodes(cmd.Context())
-		if err != nil {
-			return err
-		}
-		newest := slices.MaxFunc(append(nodes, api.NodeText{}), func(a, b api.NodeText) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
-		for _, n := range nodes {
-			if n.Protocol < newest && n.Status != "removed" {
-				c.Note("node %d at %s has an earlier program than others: upgrade it", n.Node, n.Site)
+	listCmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the nodes in the cluster",
+		Example: `  tradepost node list`,
+		Args:    cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cl, err := c.Client()
+			if err != nil {
+				return err
 			}
-			if n.Frozen != "" && n.Status != "removed" {
-				c.Note("node %d at %s is frozen, its edits wait there; `tradepost node thaw --help` has the way out", n.Node, n.Site)
+			nodes, err := cl.Nodes(cmd.Context())
+			if err != nil {
+				return err
 			}
-		}
-		return c.Print(cli.List(nodes), nodeGrid(nodes).Render)
-	}}
-	return cli.Grouped(&cobra.Command{Use: "node", Short: "The nodes of the cluster"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
+			newest := slices.MaxFunc(append(nodes, api.NodeText{}), func(a, b api.NodeText) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
+			for _, n := range nodes {
+				if n.Protocol < newest && n.Status != "removed" {
+					c.Note("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site)
+				}
+				if n.Frozen != "" && n.Status != "removed" {
+					c.Note("Node %d at %s is frozen and its edits are pending. Run `tradepost node thaw --help` for instructions.", n.Node, n.Site)
+				}
+			}
+			return c.Print(cli.List(nodes), nodeGrid(nodes).Render)
+		},
+	}
+	return cli.Grouped(&cobra.Command{Use: "node", Short: "Manage nodes"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
 		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeTop(c), nodeDecommission(c))
 }
 
-// nodeGrid says of each node what the one that answers knows.
+// nodeGrid returns the node table, as seen by the node that served the request.
 func nodeGrid(nodes []api.NodeText) *cli.Grid {
-	g := cli.Columns("node", "site", "role", "city", "status", "heard", "rtt", "http")
+	g := cli.Columns("node", "site", "role", "city", "status", "last seen", "rtt", "http")
 	atMaster := slices.ContainsFunc(nodes, func(n api.NodeText) bool { return n.Self && n.Role == "master" })
 	for _, n := range nodes {
 		rtt := ""
@@ -55,7 +61,7 @@ func nodeGrid(nodes []api.NodeText) *cli.Grid {
 	return g
 }
 
-// standing says whether the node has a part in the cluster, and its edits.
+// nodeState describes a node's membership, freeze, restart or drain state.
 func standing(n api.NodeText) string {
 	switch {
 	case n.Status == "removed":
@@ -65,7 +71,7 @@ func standing(n api.NodeText) string {
 	case n.Frozen != "":
 		return "frozen since " + n.FrozenSince.UTC().Format("2006-01-02 15:04 UTC")
 	case n.Thawed != nil:
-		return "thawed, awaits a disk"
+		return "thawed, waiting for a disk"
 	case n.Restart.Pending():
 		return "restarting"
 	case n.Drain.Pending():
@@ -73,13 +79,13 @@ func standing(n api.NodeText) string {
 	case n.Drain.Done():
 		return "drained"
 	case n.Drain.Given():
-		return "resumed at the branch"
+		return "resumed locally"
 	}
 	return n.Status
 }
 
-// heard says when a sign of life came last. Masters hear of every replica, through
-// whomever it comes; a replica hears of those that it talks to.
+// lastSeen describes the last contact with a node. Masters track every replica, even through relays. A
+// replica tracks only the nodes that it communicates with.
 func heard(n api.NodeText, atMaster bool) string {
 	switch {
 	case n.Self:
@@ -91,33 +97,39 @@ func heard(n api.NodeText, atMaster bool) string {
 	case n.HeardSeconds != nil:
 		return ago(math.Round(*n.HeardSeconds)) + " ago"
 	case atMaster && n.Role == "replica":
-		return "not yet"
+		return "never"
 	}
-	return "not from here"
+	return "unknown"
 }
 
 func nodeThaw(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "thaw NODE", Short: "Let a disk of a frozen node go on",
-		Long: `Let one disk of a node go on, by the number that node list shows. A node is frozen
-when two disks have made edits under its number: one was copied or put back, and
-both have been in use. Both keep their edits, and the masters take none.
+		Use:   "thaw NODE",
+		Short: "Allow a frozen node to sync again",
+		Long: `Allow one copy of a frozen node's data directory to sync again. A node is frozen when
+two disks have made edits under its identity, because a disk was cloned or restored and
+both copies were used. Each disk keeps its edits, but the masters accept none of them.
 
-The next disk that comes goes on. What it has edited and the masters lack is decided
-after what they have, each edit once; the node's other disks are turned away as old
-copies. So stop all of them but the one that is meant. For the edits of two disks,
-begin with the one that is to be given up: thaw, start it, wait until tradepost status
-shows an empty outbox there, stop it; thaw again and start the one that stays.
+After a thaw, the masters accept the next disk that connects and reject the others as
+outdated copies, so stop the others first. Edits that the masters lack are applied once
+each, after the edits that they already have.
 
-Ask the master that leads; tradepost status names it.`,
-		Args: cli.Want("NODE"),
+To keep the edits from two disks:
+  1. Thaw the node and start it with the disk that you will discard.
+  2. Wait until "tradepost status" shows an empty outbox there, then stop it.
+  3. Thaw the node again and start it with the disk that you will keep.
+
+Run this command against the leader, which "tradepost status" shows.`,
+		Example:           `  tradepost node thaw lisbon`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := NodeNumber(args[0])
+		number, err := cli.ResolveNode(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
-		if err := c.Confirm("let the next disk of node " + args[0] + " that comes go on, and turn away all others"); err != nil {
+		if err := c.Confirm("accept the next disk of node " + args[0] + " that connects, and reject all other copies"); err != nil {
 			return err
 		}
 		api, err := c.Client()
@@ -132,32 +144,28 @@ Ask the master that leads; tradepost status names it.`,
 	return cmd
 }
 
-// NodeNumber reads the number of a node.
-func NodeNumber(text string) (crm.NodeID, error) {
-	n, err := strconv.ParseUint(text, 10, 32)
-	if err != nil {
-		return 0, cli.Usage(text, "want the number of a node; tradepost node list shows them")
-	}
-	return crm.NodeID(n), nil
-}
-
 func nodeRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "remove NODE", Short: "Remove a replica from the cluster for good",
-		Long: `Remove a replica, by the number that node list shows, so that its site can have
-another: its certificate is refused from then on. What it has saved and no master
-has decided is lost with it, so let its outbox run empty first if it still runs.
-Ask a master. A master is removed with tradepost operator raft remove-peer.`,
-		Args: cli.Want("NODE"),
+		Use:   "remove NODE",
+		Short: "Permanently remove a replica from the cluster",
+		Long: `Permanently remove a replica so that its site can have a new one. Its certificate is no
+longer accepted. Its pending edits are lost, so if the replica is still running, wait
+until its outbox is empty.
+
+Run this command against a master. To remove a master, use "tradepost operator raft
+remove-peer".`,
+		Example:           `  tradepost node remove lisbon`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		number, err := NodeNumber(args[0])
+		number, err := cli.ResolveNode(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
-		if err := c.Confirm("remove node " + args[0] + " for good"); err != nil {
+		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
@@ -175,7 +183,7 @@ Ask a master. A master is removed with tradepost operator raft remove-peer.`,
 func ReplicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Item, error) {
 	it, err := activeNode(ctx, cl, number)
 	if err == nil && it.Text("role") == "master" {
-		return it, cli.Usage(fmt.Sprint(number), "it is a master; remove it with tradepost operator raft remove-peer node-%d", number)
+		return it, cli.Usage(fmt.Sprint(number), "the node is a master; remove it with tradepost operator raft remove-peer node-%d", number)
 	}
 	return it, err
 }
@@ -188,9 +196,9 @@ func activeNode(ctx context.Context, cl *client.Client, number crm.NodeID) (api.
 	case err != nil:
 		return api.Item{}, err
 	case len(page.Items) == 0:
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; tradepost node list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; run tradepost node list to see all nodes"}
 	case page.Items[0].Text("status") == "removed":
-		return page.Items[0], &crm.Error{Code: crm.CodeGuard, Item: item, Message: "the node is removed already"}
+		return page.Items[0], &crm.Error{Code: crm.CodeGuard, Item: item, Message: "the node was already removed"}
 	}
 	return page.Items[0], nil
 }

@@ -17,26 +17,29 @@ import (
 )
 
 func placementCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "placement", Short: "Where nodes should stand, and what it costs"},
-		placementPlan(c, "plan FILE"), placementShow(c), placementFrontier(c), placementExplain(c), placementDiff(c),
-		applyCommand(c), placementVerify(c), placementRollback(c), placementAbort(c), placementHistory(c))
+	cmd := placementPlan(c)
+	cmd.AddCommand(placementShow(c), placementFrontier(c), placementExplain(c), placementDiff(c),
+		placementVerify(c), placementRollback(c), placementAbort(c), placementHistory(c))
+	return cmd
 }
 
-func placementPlan(c *cli.Env, use string) *cobra.Command {
+func placementPlan(c *cli.Env) *cobra.Command {
 	var p planning
 	var to string
 	cmd := &cobra.Command{
-		Use: use, Short: "Work out where nodes should stand",
-		Long: `Work out at which sites nodes should stand, with which roles, so that what they cost
-and what waiting costs is least. FILE says where people work, where nodes may stand,
-what that costs and what must be kept; docs/placement.md has an example. The plan is
-the best there is, or the program says how far from the best it may be.`,
-		Example: `  tradepost placement plan fleet.yaml
-  tradepost placement plan fleet.yaml --rtt cluster --demand cluster --save plan.json`,
-		Args: cli.Want("FILE"),
+		Use:   "plan FILE",
+		Short: "Compute the best placement of nodes",
+		Long: `Compute the sites and roles for nodes that minimize the combined cost of hosting and
+latency. FILE is a placement spec that lists client locations, candidate sites, costs
+and constraints; see docs/placement.md for an example. If the plan is not proven
+optimal, the output shows the optimality gap.`,
+		Example: `  tradepost plan fleet.yaml
+  tradepost plan fleet.yaml --rtt cluster --demand cluster --save plan.json`,
+		Annotations: map[string]string{cli.RunsAlone: ""},
+		Args:        cli.Want("FILE"),
 	}
 	p.flags(cmd.Flags())
-	cmd.Flags().StringVar(&to, "save", "", "write the plan to this file")
+	cmd.Flags().StringVar(&to, "save", "", "file to save the plan to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		wish, matrix, err := readWish(cmd.Context(), c, args[0], p)
 		if err != nil {
@@ -78,23 +81,29 @@ func savePlan(c *cli.Env, name string, plan *planfile.Plan) error {
 }
 
 func placementShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show PLAN", Short: "Show a plan that was saved", Args: cli.Want("PLAN"), RunE: func(_ *cobra.Command, args []string) error {
-		plan, err := readPlanToShow(c, args[0])
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.One(plan), func(w io.Writer) { showPlan(w, plan) })
-	}}
+	return &cobra.Command{
+		Use:     "show PLAN",
+		Short:   "Show a saved plan",
+		Example: `  tradepost plan show plan.json`,
+		Args:    cli.Want("PLAN"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			plan, err := readPlanToShow(c, args[0])
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.One(plan), func(w io.Writer) { showPlan(w, plan) })
+		},
+	}
 }
 
-// readPlanToShow is readPlan with a warning if the plan was edited.
+// readPlanToShow is like readPlan, but prints a warning if the plan was edited.
 func readPlanToShow(c *cli.Env, name string) (*planfile.Plan, error) {
 	plan, err := readPlan(c, name)
 	if err != nil {
 		return nil, err
 	}
 	if edited := plan.Edited(); len(edited) > 0 {
-		c.Note("%s was changed after it was made, in: %s. Its figures may be false, and apply refuses it", name, cli.Visible(strings.Join(edited, ", ")))
+		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.", name, cli.Visible(strings.Join(edited, ", ")))
 	}
 	return plan, nil
 }
@@ -112,16 +121,22 @@ func readPlan(c *cli.Env, name string) (*planfile.Plan, error) {
 }
 
 func placementDiff(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "diff PLAN PLAN", Short: "Show how to get from one plan to another", Args: cli.Want("PLAN", "PLAN"), RunE: func(_ *cobra.Command, args []string) error {
-		from, err := readPlanToShow(c, args[0])
-		if err != nil {
-			return err
-		}
-		to, err := readPlanToShow(c, args[1])
-		if err != nil {
-			return err
-		}
-		steps := placement.Steps(from.Fleet(), to.Fleet())
-		return c.Print(cli.List(steps), func(w io.Writer) { showSteps(w, steps) })
-	}}
+	return &cobra.Command{
+		Use:     "diff PLAN PLAN",
+		Short:   "Show the steps from one saved plan to another",
+		Example: `  tradepost plan diff current.json proposed.json`,
+		Args:    cli.Want("PLAN", "PLAN"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			from, err := readPlanToShow(c, args[0])
+			if err != nil {
+				return err
+			}
+			to, err := readPlanToShow(c, args[1])
+			if err != nil {
+				return err
+			}
+			steps := placement.Steps(from.Fleet(), to.Fleet())
+			return c.Print(cli.List(steps), func(w io.Writer) { showSteps(w, steps) })
+		},
+	}
 }

@@ -17,8 +17,12 @@ import (
 func placementExplain(c *cli.Env) *cobra.Command {
 	var p planning
 	cmd := &cobra.Command{
-		Use: "explain FILE SITE", Short: "Say why a site is in the plan, or not, and what would change that",
-		Example: `  tradepost placement explain fleet.yaml lagos`, Args: cli.Want("FILE", "SITE"),
+		Use:   "explain FILE SITE",
+		Short: "Explain why a site is or is not in the plan",
+		Long: `Explain why the plan for FILE includes or excludes SITE, and what change in rent or
+demand would reverse that.`,
+		Example: `  tradepost plan explain fleet.yaml lagos`,
+		Args:    cli.Want("FILE", "SITE"),
 	}
 	p.flags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -28,7 +32,7 @@ func placementExplain(c *cli.Env) *cobra.Command {
 		}
 		site := slices.IndexFunc(wish.Sites, func(s planfile.Site) bool { return wan.Key(s.Name) == wan.Key(args[1]) })
 		if site < 0 {
-			return cli.Usage(args[1], "%s names no such site", args[0])
+			return cli.Usage(args[1], "site is not defined in %s", args[0])
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), p.limit)
 		defer cancel()
@@ -42,9 +46,9 @@ func placementExplain(c *cli.Env) *cobra.Command {
 }
 
 func showReason(w io.Writer, why planfile.Reason, currency string) {
-	is, serves, otherwise, beyond, turn := "is not", "would serve", "With", "below", "bring it in"
+	is, serves, otherwise, beyond, turn := "is not", "would serve", "With", "below", "add it to the plan"
 	if why.In {
-		is, serves, otherwise, beyond, turn = "is", "serves", "Without", "above", "take it out"
+		is, serves, otherwise, beyond, turn = "is", "serves", "Without", "above", "remove it from the plan"
 	}
 	fmt.Fprintf(w, "%s %s in the plan.\n", why.Site, is)
 	if why.Master {
@@ -56,23 +60,23 @@ func showReason(w io.Writer, why planfile.Reason, currency string) {
 	if why.Margin == nil {
 		fmt.Fprintf(w, "%s it: %s.\n", otherwise, why.Against)
 	} else {
-		fmt.Fprintf(w, "%s it the best plan costs %+.2f %s a month, waiting counted: %s.\n", otherwise, *why.Margin, currency, strings.Join(why.Sites, ", "))
+		fmt.Fprintf(w, "%s it, the monthly cost of the best plan changes by %+.2f %s, including latency cost. Sites: %s.\n", otherwise, *why.Margin, currency, strings.Join(why.Sites, ", "))
 	}
 	switch {
 	case why.Pinned:
-		fmt.Fprintln(w, "It is pinned by must, so neither rent nor demand takes it out.")
+		fmt.Fprintln(w, "It is pinned by \"must\" in the spec, so rent and demand have no effect.")
 	case why.TurningRent != nil:
-		fmt.Fprintf(w, "A rent %s %.2f instead of %.2f would %s.\n", beyond, *why.TurningRent, why.Rent, turn)
+		fmt.Fprintf(w, "A rent %s %.2f (currently %.2f) would %s.\n", beyond, *why.TurningRent, why.Rent, turn)
 	case why.Margin != nil && !why.Unfinished:
 		fmt.Fprintf(w, "No rent was found that would %s.\n", turn)
 	}
 	if why.Factor > 0 {
-		fmt.Fprintf(w, "%.2f times the requests of those clients would %s.\n", why.Factor, turn)
+		fmt.Fprintf(w, "%.2f times the demand from those clients would %s.\n", why.Factor, turn)
 	}
 	if why.Gap > 0 {
-		fmt.Fprintf(w, "These plans may be %.2f %% from the best.\n", 100*why.Gap)
+		fmt.Fprintf(w, "These plans are within %.2f %% of optimal.\n", 100*why.Gap)
 	}
 	if why.Unfinished {
-		fmt.Fprintln(w, "Time ran out before all was tried; --limit gives it more.")
+		fmt.Fprintln(w, "The search timed out before it was complete. Increase --limit.")
 	}
 }

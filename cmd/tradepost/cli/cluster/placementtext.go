@@ -12,34 +12,34 @@ import (
 )
 
 func showPlan(w io.Writer, p *planfile.Plan) {
-	sites := cli.Columns("site", "now", "plan", "masters", "a month", "requests/s")
+	sites := cli.Columns("site", "current", "planned", "raft", "cost/month", "requests/s")
 	sites.Right = []int{4, 5}
 	for _, s := range p.Sites {
 		sites.Add(s.Name, strings.Join(s.Now, ", "), strings.Join(s.Next, ", "), vote(p, s.Name), fmt.Sprintf("%.0f", s.Rent), fmt.Sprintf("%.1f", s.Serves))
 	}
 	sites.Render(w)
 	fmt.Fprintln(w)
-	roles := cli.Columns("role", "mean wait", "p50", "p95", "in slo")
+	roles := cli.Columns("role", "mean latency", "p50", "p95", "in slo")
 	for _, r := range p.Roles {
 		roles.Add(r.Name, r.Mean.Text("%.1f ms"), r.P50.Text("%.1f ms"), r.P95.Text("%.1f ms"), r.Within.Text("%.0f %%"))
 	}
 	roles.Render(w)
-	fmt.Fprintf(w, "\nCost a month: %s %s. ", p.Cost.Text("%.0f"), p.Currency)
+	fmt.Fprintf(w, "\nMonthly cost: %s %s. ", p.Cost.Text("%.0f"), p.Currency)
 	if p.Leader != "" && p.CommitMillis > 0 {
-		fmt.Fprintf(w, "Masters agree within %.0f ms. ", p.CommitMillis)
+		fmt.Fprintf(w, "Commit latency: %.0f ms. ", p.CommitMillis)
 	}
 	if p.Gap == 0 {
-		fmt.Fprintln(w, "Gap 0 %: it is proved that the roles cannot be placed better.")
+		fmt.Fprintln(w, "Gap: 0 % (the role placement is optimal).")
 	} else {
-		fmt.Fprintf(w, "The best plan may be %.2f %% better; --limit gives it more time.\n", 100*p.Gap)
+		fmt.Fprintf(w, "Gap: at most %.2f %% from optimal. Increase --limit to search longer.\n", 100*p.Gap)
 	}
 	age := "of unknown age"
 	if p.Matrix.Age != nil {
 		age = "up to " + ago(*p.Matrix.Age) + " old"
 	}
-	fmt.Fprintf(w, "Round trips: matrix %s, %s, %.0f %% estimated.\n", cli.Cell(p.Matrix.ID), age, 100*p.Matrix.Estimated)
+	fmt.Fprintf(w, "Latency data: matrix %s, %s, %.0f %% estimated.\n", cli.Cell(p.Matrix.ID), age, 100*p.Matrix.Estimated)
 	if p.Measured < 1 {
-		fmt.Fprintf(w, "%.0f %% of the lines are not measured, and nobody is served over those.\n", 100*(1-p.Measured))
+		fmt.Fprintf(w, "%.0f %% of the links are unmeasured; no clients are routed over them.\n", 100*(1-p.Measured))
 	}
 	if m := p.Move; m != nil {
 		fmt.Fprintf(w, "Plan %.12s is for cluster %s at serial %d.\n", cli.Visible(p.Digest), cli.Visible(m.Cluster), m.Serial)
@@ -54,7 +54,7 @@ func showPlan(w io.Writer, p *planfile.Plan) {
 func vote(p *planfile.Plan, site string) string {
 	switch {
 	case site == p.Leader:
-		return "leads"
+		return "leader"
 	case slices.Contains(p.Masters, site):
 		return "master"
 	}
@@ -63,7 +63,7 @@ func vote(p *planfile.Plan, site string) string {
 
 func showSteps(w io.Writer, steps []placement.Step) {
 	if len(steps) == 0 {
-		fmt.Fprintln(w, "All stands as it should.")
+		fmt.Fprintln(w, "No changes. The current placement matches the plan.")
 	}
 	n := 0
 	for len(steps) > 0 {

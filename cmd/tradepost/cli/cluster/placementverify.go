@@ -16,13 +16,17 @@ import (
 func placementVerify(c *cli.Env) *cobra.Command {
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "verify", Short: "Compare the applied plan with the fleet, and predicted with measured latency",
-		Long: `Show for each client of the plan that was applied last where discovery sends him, the
-round trip that was predicted, and the one that his browsers, his site's node or wan
-probe --from-here have measured; and in what the fleet is not as planned. Ask a master.`,
+		Use:   "verify",
+		Short: "Check that the cluster matches the applied plan",
+		Long: `Compare the last applied plan with the cluster, and report any drift. For each client
+location, show where service discovery routes it, the predicted round-trip time, and the
+time measured by browsers, by the site's node or by "tradepost wan probe --from-here".
+Run this command against a master.`,
+		Example: `  tradepost plan verify
+  tradepost plan verify --detailed-exitcode`,
 		Args: cli.Want(),
 	}
-	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if the fleet is not as planned, or a client is served worse than predicted")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if the cluster has drifted from the plan or latency is worse than predicted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -47,7 +51,7 @@ func showVerified(w io.Writer, r api.RolloutReport, now time.Time) {
 		}
 		return fmt.Sprintf("%.1f ms", *ms)
 	}
-	g := cli.Columns("client", "role", "planned", "served at", "before", "predicted", "measured", "by", "finding")
+	g := cli.Columns("client", "role", "planned", "served at", "before", "predicted", "measured", "source", "finding")
 	g.Right = []int{4, 5, 6}
 	for _, l := range r.Lines {
 		by := ""
@@ -60,36 +64,42 @@ func showVerified(w io.Writer, r api.RolloutReport, now time.Time) {
 	fmt.Fprintln(w)
 	showProgress(w, r.Progress)
 	if len(r.Drift) == 0 {
-		fmt.Fprintln(w, "The fleet is as planned.")
+		fmt.Fprintln(w, "The cluster matches the plan.")
 	}
 	for _, drift := range r.Drift {
-		fmt.Fprintf(w, "Not as planned: %s.\n", cli.Visible(drift))
+		fmt.Fprintf(w, "Drift: %s.\n", cli.Visible(drift))
 	}
 	if slices.ContainsFunc(r.Lines, func(l api.RolloutLine) bool { return l.Finding == api.Unmeasured }) {
-		fmt.Fprintln(w, "What is unmeasured gets a figure when people there open the app, or by `tradepost wan probe --from-here`.")
+		fmt.Fprintln(w, "A location is measured when its users open the app, or when you run `tradepost wan probe --from-here` there.")
 	}
 }
 
 func placementHistory(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "history", Short: "List the rollouts, the newest first", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		cl, err := c.Client()
-		if err != nil {
-			return err
-		}
-		p, err := cl.Placement(cmd.Context(), crm.Demand{})
-		if err != nil {
-			return err
-		}
-		if p.Plan == nil {
-			return c.Print(cli.List(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan was applied yet.") })
-		}
-		all := append([]api.Progress{p.Progress}, p.History...)
-		return c.Print(cli.List(all), func(w io.Writer) { showRollouts(w, all, c.Now().Location()) })
-	}}
+	return &cobra.Command{
+		Use:     "history",
+		Short:   "List rollouts, newest first",
+		Example: `  tradepost plan history`,
+		Args:    cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cl, err := c.Client()
+			if err != nil {
+				return err
+			}
+			p, err := cl.Placement(cmd.Context(), crm.Demand{})
+			if err != nil {
+				return err
+			}
+			if p.Plan == nil {
+				return c.Print(cli.List(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan has been applied.") })
+			}
+			all := append([]api.Progress{p.Progress}, p.History...)
+			return c.Print(cli.List(all), func(w io.Writer) { showRollouts(w, all, c.Now().Location()) })
+		},
+	}
 }
 
 func showRollouts(w io.Writer, all []api.Progress, zone *time.Location) {
-	g := cli.Columns("serial", "plan", "by", "began", "took", "steps", "state", "reason")
+	g := cli.Columns("serial", "plan", "started by", "started", "duration", "steps", "state", "reason")
 	for _, p := range all {
 		plan, took := fmt.Sprintf("%.12s", p.Digest), ""
 		if p.Reverses != 0 {

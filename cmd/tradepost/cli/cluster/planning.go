@@ -15,37 +15,37 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// A planning is what the commands that plan have in common.
+// planFlags are the flags shared by the commands that compute a plan.
 type planning struct {
 	rtt, demand, fleet string
 	limit              time.Duration
 }
 
 func (p *planning) flags(f *pflag.FlagSet) {
-	f.StringVar(&p.rtt, "rtt", "world", "round trips: cluster for what the nodes know, world for 24 cities in July 2020, or a CSV file")
-	f.StringVar(&p.demand, "demand", "file", "requests: cluster for what the nodes have counted, or file")
-	f.StringVar(&p.fleet, "fleet", "auto", "what stands now: cluster, file, or auto for the cluster if there is a token and the file does not say")
-	f.DurationVar(&p.limit, "limit", 10*time.Second, "stop after so long with the best plan found, and say how far from the best it may be")
+	f.StringVar(&p.rtt, "rtt", "world", "source of round-trip times: cluster (measured by nodes), world (24 cities, July 2020) or a CSV file")
+	f.StringVar(&p.demand, "demand", "file", "source of request rates: cluster (counted by nodes) or file")
+	f.StringVar(&p.fleet, "fleet", "auto", "source of the current placement: cluster, file, or auto (cluster if you have a token and the file has none)")
+	f.DurationVar(&p.limit, "limit", 10*time.Second, "time limit for the search; when it is reached, the best plan so far is returned with its gap")
 }
 
-// planningError returns what a command ends with after a search for the named file, nil if its result is good.
-// ctx is the command's own, without --limit.
+// planningError converts the error from a search for the named spec file into the command's error. It
+// returns nil on success. ctx must be the command's context, without the --limit deadline.
 func planningError(ctx context.Context, name string, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, placement.ErrUndecided):
-		return cli.Usage("--limit", "%v: give it more time", err)
+		return cli.Usage("--limit", "%v; increase the time limit", err)
 	case err != nil:
 		return cli.Usage(name, "%v", err)
 	}
 	return nil
 }
 
-// readWish returns what is wanted and the round trips.
+// readSpec loads the named placement spec and the round-trip time matrix.
 func readWish(ctx context.Context, c *cli.Env, name string, p planning) (*planfile.Wish, *wan.Matrix, error) {
 	if p.demand != "file" && p.demand != "cluster" {
-		return nil, nil, cli.Usage("--demand", "%q is not file or cluster", p.demand)
+		return nil, nil, cli.Usage("--demand", "invalid value %q: must be file or cluster", p.demand)
 	}
 	b, err := cli.Input(c, name, 4<<20)
 	if err != nil {
@@ -63,7 +63,7 @@ func readWish(ctx context.Context, c *cli.Env, name string, p planning) (*planfi
 		return nil, nil, err
 	}
 	if _, err := wish.Problem(matrix); err != nil && p.rtt == "cluster" {
-		return nil, nil, cli.Usage(name, "%v; a place without a node needs `tradepost wan import` or `tradepost wan probe --from-here`", err)
+		return nil, nil, cli.Usage(name, "%v; for a location without a node, run `tradepost wan import` or `tradepost wan probe --from-here`", err)
 	}
 	if p.demand == "cluster" {
 		err = countedDemand(ctx, c, wish, matrix)
@@ -71,7 +71,8 @@ func readWish(ctx context.Context, c *cli.Env, name string, p planning) (*planfi
 	return wish, matrix, err
 }
 
-// roundTrips returns those of the cluster, of the world, or of a file, and says what is doubtful about them.
+// roundTrips loads round-trip times from the cluster, the built-in world matrix or a file, and prints
+// warnings about implausible values.
 func roundTrips(ctx context.Context, c *cli.Env, source string) (m *wan.Matrix, err error) {
 	switch source {
 	case "world":
@@ -92,7 +93,7 @@ func roundTrips(ctx context.Context, c *cli.Env, source string) (m *wan.Matrix, 
 	return m, nil
 }
 
-// maxMatrix bounds a file of round trips, in bytes.
+// maxMatrix is the maximum size of a round-trip time file, in bytes.
 const maxMatrix = 64 << 20
 
 func readMatrix(c *cli.Env, name string) (*wan.Matrix, error) {
@@ -117,7 +118,7 @@ func countedDemand(ctx context.Context, c *cli.Env, wish *planfile.Wish, matrix 
 		return cli.Usage("--demand", "%v", err)
 	}
 	if counted[0].Seconds < (24 * time.Hour).Seconds() {
-		c.Note("requests were counted for %s only; offices that were closed meanwhile weigh too little", ago(counted[0].Seconds))
+		c.Note("Requests were counted for only %s, so offices that were closed during that time are underweighted.", ago(counted[0].Seconds))
 	}
 	for _, n := range notes {
 		c.Note("%s", n)

@@ -21,44 +21,58 @@ type restartedText struct {
 	Node    crm.NodeID `json:"node"`
 	Site    string     `json:"site"`
 	Role    string     `json:"role"`
-	Program string     `json:"program"` // that runs now
-	Seconds float64    `json:"seconds"` // from the order to the node's answer
+	Program string     `json:"program"` // version after the restart
+	Seconds float64    `json:"seconds"` // from the request until the node confirmed it
 }
 
 func nodeRestart(c *cli.Env) *cobra.Command {
 	var all, force bool
 	var deadline time.Duration
 	cmd := &cobra.Command{
-		Use: "restart [NODE...]", Short: "Restart nodes one after the other, into the program that is on their disks", Args: cli.Want("[NODE...]"),
-		Long: `Restart nodes, each when the one before is back: masters that follow, the leader, then
-replicas. A node sends its clients elsewhere, empties its outbox or hands over the lead,
-and runs the program that is on its disk now. So this is also how a release that was
-installed comes into use. Ask a master; it need not be able to dial the others.
+		Use:   "restart [NODE...]",
+		Short: "Perform a rolling restart of nodes",
+		Long: `Restart nodes one at a time: followers first, then the leader, then replicas. Each node
+redirects its clients, empties its outbox or transfers leadership, and then runs the
+binary that is currently on its disk. Use this command to start running a newly
+installed version.
 
-A node refuses, and serves on, if that program or its settings would not start, or if
-the masters would lose their quorum. The first refusal ends the command.`,
+A node refuses to restart and keeps serving if its binary or configuration would fail to
+start, or if the masters would lose quorum. The command stops at the first refusal.
+
+Run this command against a master. The master does not need to be able to open
+connections to the other nodes.`,
 		Example: `  tradepost node restart 4
   tradepost node restart --all`,
+		Args:              cli.Want("[NODE...]"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "every node")
-	cmd.Flags().BoolVar(&force, "force", false, "also if the quorum is lost meanwhile, as with a single master, or an outbox does not empty")
-	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "how long to wait for each node")
+	cmd.Flags().BoolVar(&all, "all", false, "restart all nodes")
+	cmd.Flags().BoolVar(&force, "force", false, "restart even if quorum is lost temporarily, as with a single master, or an outbox does not empty")
+	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "maximum time to wait for each node")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
-			return cli.Usage("NODE", "name nodes, or say --all")
+			return cli.Usage("NODE", "specify one or more nodes, or pass --all")
 		}
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		nodes, err := restartOrder(cmd.Context(), api, args)
+		var numbers []string
+		for _, arg := range args {
+			n, err := cli.ResolveNode(cmd.Context(), c, arg)
+			if err != nil {
+				return err
+			}
+			numbers = append(numbers, fmt.Sprint(n))
+		}
+		nodes, err := restartOrder(cmd.Context(), api, numbers)
 		if err != nil {
 			return err
 		}
 		var done []restartedText
-		g := cli.Columns("node", "site", "role", "program", "took")
+		g := cli.Columns("node", "site", "role", "version", "duration")
 		for i, n := range nodes {
-			c.Note("restarting node %d at %s (%d of %d)", n.Node, n.Site, i+1, len(nodes))
+			c.Note("Restarting node %d at %s (%d of %d)", n.Node, n.Site, i+1, len(nodes))
 			r, err := restartNode(cmd.Context(), c, api, n, force, deadline)
 			if err != nil {
 				noteLeft(c, nodes[i+1:])
@@ -78,7 +92,7 @@ func noteLeft(c *cli.Env, nodes []api.NodeText) {
 		numbers = append(numbers, fmt.Sprint(n.Node))
 	}
 	if numbers != nil {
-		c.Note("the rest was not touched; `tradepost node restart %s` goes on", strings.Join(numbers, " "))
+		c.Note("The remaining nodes were not restarted. To continue, run `tradepost node restart %s`.", strings.Join(numbers, " "))
 	}
 }
 
@@ -90,7 +104,8 @@ func restartNode(ctx context.Context, c *cli.Env, cl *client.Client, n api.NodeT
 	return restartedText{n.Node, n.Site, n.Role, n.Program, c.Now().Sub(start).Seconds()}, err
 }
 
-// restartOrder returns the nodes of those numbers, or all, so that the lead moves only once.
+// restartOrder returns the nodes with the given numbers, or all nodes, ordered so that leadership moves
+// only once.
 func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]api.NodeText, error) {
 	nodes, err := cl.Nodes(ctx)
 	if err != nil {
@@ -101,7 +116,7 @@ func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]a
 	})
 	for _, number := range numbers {
 		if !slices.ContainsFunc(nodes, func(n api.NodeText) bool { return fmt.Sprint(n.Node) == number }) {
-			return nil, &crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node, or it is removed; tradepost node list shows their numbers"}
+			return nil, &crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node, or it was removed; run tradepost node list to see all nodes"}
 		}
 	}
 	var status struct{ Leader crm.NodeID }

@@ -16,35 +16,36 @@ import (
 )
 
 const (
-	// rolloutPoll is the time between two questions how far a rollout is.
+	// rolloutPoll is the interval between requests for a rollout's progress.
 	rolloutPoll = time.Second
-	// rolloutSilence is for how long they may go unanswered: a master restarts, or another is elected, in less.
+	// rolloutTimeout is how long those requests may keep failing. It is longer than a master restart or a
+	// leader election takes.
 	rolloutSilence = 2 * time.Minute
-	// leavingSilence is the same at a node that the rollout removes.
+	// leavingTimeout replaces rolloutTimeout when the rollout removes the node that is being polled.
 	leavingSilence = 10 * time.Second
-	// bundleLife is how long the join string of a bundle is valid.
+	// bundleTTL is how long the join string in a bundle is valid.
 	bundleLife = 24 * time.Hour
 )
 
-// followRollout writes the bundles of the newest rollout, and tells of its steps until it ends.
+// followRollout writes the install bundles of the latest rollout and prints its progress until it ends.
 func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rolloutFlags) error {
 	p, err := cl.Placement(ctx, crm.Demand{})
 	if err != nil {
 		return err
 	}
 	if p.Plan == nil {
-		return cli.Usage("PLAN", "none was applied yet; `tradepost plan FILE --save PLAN` makes one")
+		return cli.Usage("PLAN", "no plan has been applied; create one with `tradepost plan FILE --save PLAN`")
 	}
 	if err := writeSiteBundles(ctx, c, cl, p, flags.bundles); err != nil {
-		c.Note("Rollout %d waits for its new nodes; `tradepost apply --bundles DIR` writes their bundles.", p.Serial)
+		c.Note("Rollout %d is waiting for its new nodes. Run `tradepost apply --bundles DIR` to write their bundles.", p.Serial)
 		return err
 	}
 	if p.Leaves {
-		c.Note("The plan removes the node at %s: to see the last steps, follow it at a master that stays.", cl.BaseURL)
+		c.Note("The plan removes the node at %s. To see the final steps, follow the rollout on another master.", cl.BaseURL)
 	}
 	for told := (api.Progress{Serial: p.Serial}); ; {
 		if p.Serial != told.Serial || p.State == api.RolloutAborted {
-			return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("rollout %d", told.Serial), Message: "it was aborted, or another has followed it: see `tradepost placement history`"}
+			return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("rollout %d", told.Serial), Message: "the rollout was aborted or superseded; see `tradepost plan history`"}
 		}
 		tellSteps(c, told, p)
 		if told = p.Progress; flags.detach || !p.State.Active() {
@@ -55,7 +56,7 @@ func followRollout(ctx context.Context, c *cli.Env, cl *client.Client, flags rol
 			patience = leavingSilence
 		}
 		if p, err = nextPlacement(ctx, c, cl, patience); err != nil {
-			c.Note("The rollout goes on without this terminal; `tradepost apply` at any master follows it again.")
+			c.Note("The rollout continues in the background. To follow it again, run `tradepost apply` against any master.")
 			return err
 		}
 	}
@@ -70,7 +71,8 @@ func tellSteps(c *cli.Env, told api.Progress, p api.Placement) {
 	}
 }
 
-// nextPlacement asks for what the leader has, so that a master that is cut off is not taken for a slow rollout.
+// nextPlacement polls for the rollout's state. It reads at leader consistency, so that a partitioned
+// master is not mistaken for a slow rollout.
 func nextPlacement(ctx context.Context, c *cli.Env, cl *client.Client, patience time.Duration) (p api.Placement, err error) {
 	for since, first := c.Now(), true; ; first = false {
 		select {
@@ -83,7 +85,7 @@ func nextPlacement(ctx context.Context, c *cli.Env, cl *client.Client, patience 
 			return p, err
 		}
 		if first {
-			c.Note("%s does not answer, or knows no leader; asking again for %s", cl.BaseURL, patience)
+			c.Note("%s is unreachable or has no leader; retrying for %s", cl.BaseURL, patience)
 		}
 	}
 }
@@ -92,9 +94,9 @@ func writeSiteBundles(ctx context.Context, c *cli.Env, cl *client.Client, p api.
 	for _, v := range p.Vacancies {
 		name := filepath.Join(dir, fmt.Sprintf("rollout-%d-%s.tar.gz", p.Serial, filepath.Base(wan.Key(v.Name))))
 		if p.Simulated {
-			c.Note("%s: tradepost dev starts the node.", v.Name)
+			c.Note("%s: tradepost dev will start the node.", v.Name)
 		} else if _, err := c.ReadFile(name); err == nil {
-			c.Note("%s: its bundle is %s; delete that for a new join string.", v.Name, name)
+			c.Note("%s: bundle %s already exists. Delete it to generate a new join string.", v.Name, name)
 		} else if err := writeSiteBundle(ctx, c, cl, v, name); err != nil {
 			return err
 		}
@@ -114,6 +116,6 @@ func writeSiteBundle(ctx context.Context, c *cli.Env, cl *client.Client, v api.V
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, c.Remove(name))
 	}
-	c.Note("%s: unpack %s on its machine, and run %s/install.sh or container.sh. The join string in it is secret, and good for a day.", v.Name, name, v.Site)
+	c.Note("%s: extract %s on the new machine and run %s/install.sh or container.sh. The bundle contains a secret join string that is valid for 24 hours.", v.Name, name, v.Site)
 	return nil
 }

@@ -14,8 +14,13 @@ import (
 )
 
 func siteCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "site", Short: "The places where people work", Long: "The places where people work. Only a master changes them."}, siteAdd(c), siteLease(c),
-		cli.ListCommand(c, "site", "List the sites", "name", "city", "country", "home_territory", "territories", "lease_hours"))
+	return cli.Grouped(&cobra.Command{
+		Use:   "site",
+		Short: "Manage sites",
+		Long: `Manage sites. A site is a location where users work, such as a branch office. Run
+commands that change sites against a master.`,
+	}, siteAdd(c), siteRemove(c), siteLease(c),
+		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "home_territory", "territories", "lease_hours"))
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
@@ -27,10 +32,10 @@ func siteAdd(c *cli.Env) *cobra.Command {
 		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --territories iberia --home iberia`, Args: cli.Want("NAME"),
 	}
 	f := cmd.Flags()
-	f.StringVar(&city, "city", "", "where it is")
-	f.StringVar(&country, "country", "", "in which country")
-	f.StringVar(&home, "home", "", "code of the territory of records made there that belong to no account")
-	f.StringSliceVar(&territories, "territories", nil, "codes of the territories it holds")
+	f.StringVar(&city, "city", "", "city of the site")
+	f.StringVar(&country, "country", "", "country of the site")
+	f.StringVar(&home, "home", "", "code of the default territory for records created at the site without an account")
+	f.StringSliceVar(&territories, "territories", nil, "codes of the territories to replicate to the site")
 	wait.Register(cmd)
 	c.CompleteFlag(cmd, "home", cli.Named("territory", "code"))
 	c.CompleteFlag(cmd, "territories", cli.Named("territory", "code"))
@@ -51,18 +56,52 @@ func siteAdd(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
+func siteRemove(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "remove NAME", Short: "Remove a site that is no longer in use", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Long: `Remove a site. The command fails during a rollout, and while a node, open join token,
+user, service account, allocation, credit limit or letterhead refers to the site.
+Territories and their records are kept, and orders keep the site's name. Run this
+command against a master.`,
+		Example: `  tradepost site remove lisbon`,
+		RunE: cli.AtNode(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			site, err := siteID(ctx, cl, args[0])
+			if err != nil {
+				return err
+			}
+			if err := c.Confirm("remove site " + args[0]); err != nil {
+				return err
+			}
+			deleted, err := cl.Delete(ctx, "site", site.ID, site.Token, 0)
+			if err != nil {
+				return err
+			}
+			if o := deleted.Outcome; o != nil && o.Kind == crm.Parked.String() {
+				return &crm.Error{Code: crm.CodeConflict, Item: args[0], Message: "the site changed at the same time and was not removed; try again"}
+			}
+			return cli.PrintDone(c, "removed site", args[0])
+		}),
+	}
+}
+
 func siteLease(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "lease SITE HOURS", Short: "Say for how long people at a site may edit while it is cut off", Args: cli.Want("SITE", "HOURS"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
-		Long: `Say for how many hours people at a site may edit while it is cut off: 1 to 72, and 24
-if nothing is said. After that they can read for as long again, and then see
-nothing until the line is back. docs/rights.md explains why.`,
-		Example: `  tradepost site lease lisbon 72`}
+	cmd := &cobra.Command{
+		Use:   "lease SITE HOURS",
+		Short: "Set how long a site can accept edits while offline",
+		Long: `Set a site's offline lease: the number of hours, from 1 to 72, for which its users can
+edit while the site is offline. The default is 24. After the lease expires, the site is
+read-only for the same number of hours, and then locked until it is back online. See
+docs/rights.md for the rationale.`,
+		Example:           `  tradepost site lease lisbon 72`,
+		Args:              cli.Want("SITE", "HOURS"),
+		ValidArgsFunction: c.Live(cli.Named("site", "name")),
+	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		hours, err := strconv.Atoi(args[1])
 		if err != nil {
-			return cli.Usage("site lease", "say a number of hours, as 72")
+			return cli.Usage("site lease", "HOURS must be a whole number, such as 72")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := siteID(ctx, cl, args[0])
@@ -75,14 +114,14 @@ nothing until the line is back. docs/rights.md explains why.`,
 	return cmd
 }
 
-// siteID finds a site by its name.
+// findSite returns the record of the site with the given name.
 func siteID(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
 	page, _, err := cl.Page(ctx, "site", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err != nil {
 		return api.Item{}, err
 	}
 	if len(page.Items) == 0 {
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; tradepost site list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; run tradepost site list to see all sites"}
 	}
 	return page.Items[0], nil
 }

@@ -17,7 +17,15 @@ import (
 
 func statusCommand(c *cli.Env) *cobra.Command {
 	var detailed bool
-	cmd := &cobra.Command{Use: "status", Short: "Show the state of the node on one page", Args: cli.Want()}
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the status of a node",
+		Long: `Show the status of the node at --addr, including its role, readiness and replication
+progress.`,
+		Example: `  tradepost status
+  tradepost status --addr https://lisbon.example.com -o json`,
+		Args: cli.Want(),
+	}
 	cli.DetailedFlag(cmd, &detailed, "the node is not ready")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
@@ -36,9 +44,9 @@ func statusCommand(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// statusGrid is the page of one node: what a person asks first comes first.
+// statusGrid returns the status table of a node, with the most important rows first.
 func statusGrid(s api.Status, now time.Time) *cli.Grid {
-	g := cli.Columns("what", "state")
+	g := cli.Columns("field", "value")
 	g.Whole = true
 	place := s.Site
 	if s.City != "" {
@@ -46,17 +54,17 @@ func statusGrid(s api.Status, now time.Time) *cli.Grid {
 	}
 	g.Add("node", fmt.Sprintf("%s %d at %s", s.Role, s.Node, place))
 	g.Add("cluster", s.Cluster)
-	g.Add("program", "tradepost "+s.Version)
+	g.Add("version", "tradepost "+s.Version)
 	ready := "yes"
 	if !s.Ready {
 		ready = "no: " + s.NotReady
 	}
 	g.Add("ready", ready)
 	if !s.Sealing {
-		g.Add("sealed fields", "no keys: they can be neither entered nor revealed until another node gives some")
+		g.Add("encrypted fields", "no keys: values cannot be entered or revealed until another node provides the keys")
 	}
 	if !s.GossipKey.IsZero() {
-		g.Add("key of gossip", "in force for "+ago(now.Sub(s.GossipKey).Seconds()))
+		g.Add("gossip key", "active for "+ago(now.Sub(s.GossipKey).Seconds()))
 	}
 	if s.MasterStatus != nil {
 		masterRows(g, s, now)
@@ -70,23 +78,23 @@ func statusGrid(s api.Status, now time.Time) *cli.Grid {
 	return g
 }
 
-// oldBackup is the age at which the last backup is called old.
+// overdueBackupAge is the age at which the last backup is shown as overdue.
 const oldBackup = 36 * time.Hour
 
 func backupState(s *api.MasterStatus, now time.Time) string {
 	if s.BackupAt.IsZero() {
-		return "none: make one with tradepost backup run"
+		return "none (run tradepost backup run)"
 	}
 	age := now.Sub(s.BackupAt)
-	text := fmt.Sprintf("rev %d, taken %s ago", s.Backup, ago(age.Seconds()))
+	text := fmt.Sprintf("rev %d, created %s ago", s.Backup, ago(age.Seconds()))
 	if age > oldBackup {
-		text += ": old"
+		text += " (overdue)"
 	}
 	return text
 }
 
 func masterRows(g *cli.Grid, s api.Status, now time.Time) {
-	leader := "none is known"
+	leader := "none"
 	switch {
 	case s.Leads:
 		leader = "this master"
@@ -94,7 +102,7 @@ func masterRows(g *cli.Grid, s api.Status, now time.Time) {
 		leader = fmt.Sprintf("master %d", s.Leader)
 	}
 	g.Add("leader", leader)
-	g.Add("replicas", fmt.Sprintf("%d connected here", s.Sessions))
+	g.Add("replicas", fmt.Sprintf("%d connected to this master", s.Sessions))
 	for _, f := range s.Frozen {
 		since := ""
 		if !f.Since.IsZero() {
@@ -103,17 +111,17 @@ func masterRows(g *cli.Grid, s api.Status, now time.Time) {
 		g.Add("frozen", fmt.Sprintf("node %d at %s%s: %s", f.Node, f.Site, since, f.Reason))
 	}
 	g.Add("position", fmt.Sprintf("rev %d", s.Head))
-	raft := fmt.Sprintf("%s in term %s, log up to %s, applied up to %s", strings.ToLower(s.Raft.State), s.Raft.Term, s.Raft.Last, s.Raft.Applied)
+	raft := fmt.Sprintf("%s, term %s, last index %s, applied index %s", strings.ToLower(s.Raft.State), s.Raft.Term, s.Raft.Last, s.Raft.Applied)
 	if !s.Leads && s.Raft.Contact != "" {
-		raft += ", last heard from the leader: " + contact(s.Raft.Contact)
+		raft += ", last leader contact: " + contact(s.Raft.Contact)
 	}
 	g.Add("raft", raft)
 	g.Add("last backup", backupState(s.MasterStatus, now))
 	st := s.Store
-	g.Add("store", fmt.Sprintf("%s, %d commits, of %.1f ms each and %.1f ms at most", cli.Size(st.Bytes), st.Commits, st.MeanCommitMillis, st.MaxCommitMillis))
+	g.Add("store", fmt.Sprintf("%s, %d commits (mean %.1f ms, max %.1f ms)", cli.Size(st.Bytes), st.Commits, st.MeanCommitMillis, st.MaxCommitMillis))
 }
 
-// contact words how long ago Raft heard from the leader: a duration, or "never".
+// contactText formats Raft's last leader contact, which is a duration or "never".
 func contact(raft string) string {
 	d, err := time.ParseDuration(raft)
 	if err != nil {
@@ -123,76 +131,76 @@ func contact(raft string) string {
 }
 
 func replicaRows(g *cli.Grid, s api.Status, now time.Time) {
-	g.Add("masters", lineState(s.ReplicaStatus))
+	g.Add("connection", lineState(s.ReplicaStatus))
 	if len(s.Candidates) > 1 {
-		g.Add("nearest", candidatesText(s.Candidates))
+		g.Add("upstreams", candidatesText(s.Candidates))
 	}
 	if s.Relay != nil {
 		g.Add("relay", relayText(s.Relay))
 	}
 	if s.Trouble != "" {
-		g.Add("trouble", strings.ReplaceAll(s.Trouble, "\n", "; ")+" ["+string(s.Code)+"]")
+		g.Add("last error", strings.ReplaceAll(s.Trouble, "\n", "; ")+" ["+string(s.Code)+"]")
 	}
 	if s.Vault != "" {
-		g.Add("vault", "the data here are encrypted, lock "+s.Vault)
+		g.Add("disk encryption", "enabled, lock ID "+s.Vault)
 	}
 	if s.Lease != nil {
 		g.Add("lease", leaseText(s.Lease))
 	}
 	g.Add("position", positionText(s))
-	outbox := "empty: all edits of this node are decided"
+	outbox := "empty (all edits are committed)"
 	if s.Outbox.Entries > 0 {
-		outbox = fmt.Sprintf("%s on the way, %s", cli.Count(s.Outbox.Entries, "edit"), cli.Size(int64(s.Outbox.Bytes)))
+		outbox = fmt.Sprintf("%s pending, %s", cli.Count(s.Outbox.Entries, "edit"), cli.Size(int64(s.Outbox.Bytes)))
 		if !s.Outbox.Oldest.IsZero() {
-			outbox += ", the oldest made " + ago(now.Sub(s.Outbox.Oldest).Seconds()) + " ago"
+			outbox += ", oldest created " + ago(now.Sub(s.Outbox.Oldest).Seconds()) + " ago"
 		}
 	}
 	if s.GivenUp > 0 {
-		outbox += fmt.Sprintf("; %s damaged here: what no master had is on the attention list, to be made anew", cli.Count(s.GivenUp, "edit"))
+		outbox += fmt.Sprintf("; %s corrupted on disk: any that no master received are in the review queue and must be re-entered", cli.Count(s.GivenUp, "edit"))
 	}
 	g.Add("outbox", outbox)
 	g.Add("digests", digestText(s.ReplicaStatus, now))
 	if s.Damage != "" {
-		g.Add("damage", s.Damage)
+		g.Add("corruption", s.Damage)
 	}
 }
 
-// leaseText says what people may do at a branch by its lease.
+// leaseText describes what users can do at a replica in the given lease state.
 func leaseText(l *api.LeaseStatus) string {
 	switch l.State {
 	case auth.ReadOnly.String():
-		return "over for " + ago(-l.LeftSeconds) + ": people can read, and not edit, until the line is back"
+		return "expired " + ago(-l.LeftSeconds) + " ago: read-only until the node is back online"
 	case auth.Locked.String():
-		return "over for " + ago(-l.LeftSeconds) + ": people see nothing until the line is back"
+		return "expired " + ago(-l.LeftSeconds) + " ago: locked until the node is back online"
 	}
-	return "people may edit for " + ago(l.LeftSeconds) + " without news from the masters"
+	return "users can edit for " + ago(l.LeftSeconds) + " without contact with the masters"
 }
 
-// digestText says whether the node holds what the masters do.
+// digestText describes whether the replica's data matches the masters' data.
 func digestText(r *api.ReplicaStatus, now time.Time) string {
-	out := fmt.Sprintf("equal to the masters' at rev %d", r.Verified)
+	out := fmt.Sprintf("match the masters at rev %d", r.Verified)
 	switch {
 	case len(r.Suspect) > 0:
-		out = fmt.Sprintf("suspect for %s: the territories %v", ago(now.Sub(r.SuspectSince).Seconds()), r.Suspect)
+		out = fmt.Sprintf("mismatch for %s in territories %v", ago(now.Sub(r.SuspectSince).Seconds()), r.Suspect)
 		if r.SuspectBuckets > 0 {
-			out += fmt.Sprintf(", %d of their buckets", r.SuspectBuckets)
+			out += fmt.Sprintf(" (%d buckets)", r.SuspectBuckets)
 		}
-		if out += "; what differs is fetched again"; r.Stuck {
-			out += ", which does not cure it: run `tradepost check` at the master"
+		if out += "; repair in progress"; r.Stuck {
+			out += " but not succeeding: run `tradepost node check` against the master"
 		}
 	case r.Verified == 0:
-		out = "not compared yet"
+		out = "not verified yet"
 	}
 	if r.Repaired > 0 {
-		out += fmt.Sprintf("; %d territories repaired since the node started, %d records", r.Repaired, r.RepairedRecords)
+		out += fmt.Sprintf("; repaired %d territories (%d records) since startup", r.Repaired, r.RepairedRecords)
 	}
 	if r.Overwritten > 0 {
-		out += fmt.Sprintf("; %d damaged records were replaced before a repair: check the disk", r.Overwritten)
+		out += fmt.Sprintf("; %d corrupt records were overwritten before a repair: check the disk", r.Overwritten)
 	}
 	return out
 }
 
-// candidatesText lists who may serve the node, the nearest first.
+// candidatesText lists the replica's possible upstream nodes, nearest first.
 func candidatesText(list []api.CandidateStatus) string {
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b api.CandidateStatus) int {
@@ -207,7 +215,7 @@ func candidatesText(list []api.CandidateStatus) string {
 		text := fmt.Sprintf("%s %.1f ms", c.Address, c.RTTMillis)
 		switch {
 		case c.Down:
-			text = c.Address + " does not answer"
+			text = c.Address + " unreachable"
 		case c.RTTMillis == 0:
 			text = c.Address + " unmeasured"
 		}
@@ -220,9 +228,9 @@ func candidatesText(list []api.CandidateStatus) string {
 }
 
 func relayText(r *api.RelayStatus) string {
-	text := fmt.Sprintf("serves %s at %s", cli.Count(r.Nodes, "node"), r.Address)
+	text := fmt.Sprintf("serving %s at %s", cli.Count(r.Nodes, "node"), r.Address)
 	if r.Trouble != "" {
-		text = fmt.Sprintf("serves nobody at %s: %s", r.Address, r.Trouble)
+		text = fmt.Sprintf("not serving at %s: %s", r.Address, r.Trouble)
 	}
 	return text
 }
@@ -230,16 +238,16 @@ func relayText(r *api.RelayStatus) string {
 func lineState(r *api.ReplicaStatus) string {
 	if !r.Connected {
 		if r.Master == "" {
-			return "not connected"
+			return "offline"
 		}
-		return "not connected; last tried or heard " + r.Master
+		return "offline; last upstream was " + r.Master
 	}
-	out := "connected to " + r.Master
+	out := "online, connected to " + r.Master
 	if r.RTTMillis > 0 {
-		out += fmt.Sprintf(", round trip %.1f ms", r.RTTMillis)
+		out += fmt.Sprintf(", RTT %.1f ms", r.RTTMillis)
 	}
 	if r.OffsetMillis != 0 {
-		out += fmt.Sprintf(", its clock is %+.1f ms off this one", r.OffsetMillis)
+		out += fmt.Sprintf(", clock offset %+.1f ms", r.OffsetMillis)
 	}
 	return out
 }
@@ -247,16 +255,16 @@ func lineState(r *api.ReplicaStatus) string {
 func positionText(s api.Status) string {
 	switch {
 	case s.Moving:
-		return fmt.Sprintf("moves to timeline %d of restored masters, the one before is shown; they have rev %d", s.Timeline, s.Head)
+		return fmt.Sprintf("switching to timeline %d of the restored masters (at rev %d); serving the previous timeline until then", s.Timeline, s.Head)
 	case s.Target > s.Cursor:
 		return fmt.Sprintf("rev %d; catching up, %d of %d fetched", s.Cursor, s.Staged, s.Target)
 	case s.Head > s.Cursor:
 		return fmt.Sprintf("rev %d, %d behind the masters", s.Cursor, s.Head-s.Cursor)
 	}
-	return fmt.Sprintf("rev %d, the newest known", s.Cursor)
+	return fmt.Sprintf("rev %d (latest known)", s.Cursor)
 }
 
-// ago says a time in seconds for people.
+// formatSeconds formats a duration in seconds for display.
 func ago(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {

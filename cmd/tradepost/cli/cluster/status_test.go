@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// TestNodeList: what head office knows of each kind of node, and what a branch does.
+// TestNodeList checks the node table for each node state, as seen from a master and from a replica.
 func TestNodeList(t *testing.T) {
 	seconds := func(s float64) *float64 { return &s }
 	at := noon
@@ -23,7 +23,7 @@ func TestNodeList(t *testing.T) {
 		{Node: 2, Site: "hq2", Role: "master", Status: "active", HeardSeconds: seconds(0.4), RTTMillis: 8},
 		{Node: 3, Site: "hq3", Role: "master", Status: "active"},
 		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", HeardSeconds: seconds(1.2), RTTMillis: 80.25},
-		{Node: 5, Site: "porto", Role: "replica", Status: "active", HeardSeconds: seconds(41.3)}, // below a relay
+		{Node: 5, Site: "porto", Role: "replica", Status: "active", HeardSeconds: seconds(41.3)}, // behind a relay
 		{Node: 6, Site: "faro", Role: "replica", Status: "active", HeardSeconds: seconds(86400 * 9)},
 		{Node: 7, Site: "evora", Role: "replica", Status: "active"},
 		{Node: 8, Site: "braga", Role: "replica", Status: "removed", HeardSeconds: seconds(7000)},
@@ -39,7 +39,7 @@ func TestNodeList(t *testing.T) {
 	golden(t, "node-list.txt", got.String())
 }
 
-// TestStatusPage holds what a page of either role looks like.
+// TestStatusPage compares the status output of a master and a replica with golden files.
 func TestStatusPage(t *testing.T) {
 	common := api.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
 	m, r := common, common
@@ -60,7 +60,7 @@ func TestStatusPage(t *testing.T) {
 	}
 }
 
-// golden compares with what is kept in testdata.
+// golden compares got with the named file in testdata.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)

@@ -12,14 +12,19 @@ import (
 
 func nodePromote(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "promote NODE", Short: "Give a master a vote",
-		Long: `Let a master vote that joined with --role relay or was demoted, by the number that
-node list shows. It becomes a voter once it is healthy and has caught up; the command
-waits for that. Ask any master. Give an odd number of masters a vote: two of three or
-three of five must reach each other to decide.`,
-		Args: cli.Want("NODE"),
+		Use:   "promote NODE",
+		Short: "Promote a non-voting master to voter",
+		Long: `Promote a master that joined with --role relay or was demoted. The command waits until
+the master is healthy, has caught up and has become a voter. Run this command against
+any master.
+
+Use an odd number of voters. Committing an edit requires a majority: two of three, or
+three of five.`,
+		Example:           `  tradepost node promote 4`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 		RunE: cli.AtNode(c, func(ctx context.Context, api *client.Client, args []string) error {
-			number, err := NodeNumber(args[0])
+			number, err := cli.ResolveNode(ctx, c, args[0])
 			if err != nil {
 				return err
 			}
@@ -33,14 +38,19 @@ three of five must reach each other to decide.`,
 
 func nodeDemote(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "demote NODE", Short: "Take a master's vote, and let it go on as a relay",
-		Long: `Take the vote of a master, by the number that node list shows. It keeps its data and
-serves on; if it leads it hands over first. This is refused if no healthy majority would
-be left, and you are asked if fewer voters than the autopilot's min-quorum would be.
-To move a vote, promote first and demote then. Ask any master.`,
-		Args: cli.Want("NODE"),
+		Use:   "demote NODE",
+		Short: "Demote a voter to a non-voting master",
+		Long: `Demote a voter. It keeps its data and continues to serve as a relay. If it is the
+leader, it transfers leadership first. To replace a voter, promote the new one before
+you demote the old one. Run this command against any master.
+
+The command fails if no healthy majority would remain. It prompts for confirmation if
+fewer voters than the autopilot's min-quorum would remain.`,
+		Example:           `  tradepost node demote 2`,
+		Args:              cli.Want("NODE"),
+		ValidArgsFunction: c.Live(cli.NodeNames),
 		RunE: cli.AtNode(c, func(ctx context.Context, api *client.Client, args []string) error {
-			number, err := NodeNumber(args[0])
+			number, err := cli.ResolveNode(ctx, c, args[0])
 			if err != nil {
 				return err
 			}
@@ -49,7 +59,7 @@ To move a vote, promote first and demote then. Ask any master.`,
 				return err
 			}
 			if left, _ := s.VotersWithout(number); s.Server(number).Voter && left < s.Policy.MinQuorum && s.MayLeave(number) == nil {
-				if err := c.Confirm(fmt.Sprintf("leave %s, of which %d may fail", cli.Count(left, "voter"), (left-1)/2)); err != nil {
+				if err := c.Confirm(fmt.Sprintf("leave %s, with a failure tolerance of %d", cli.Count(left, "voter"), (left-1)/2)); err != nil {
 					return err
 				}
 			}

@@ -14,15 +14,20 @@ import (
 )
 
 func territoryCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "territory", Short: "The sets of records that travel together", Long: "The sets of records that travel together. Only a master changes them."}, territoryAdd(c),
-		cli.ListCommand(c, "territory", "List the territories", "code", "name", "number"), territoryGrant(c), territoryRevoke(c))
+	return cli.Grouped(&cobra.Command{
+		Use:   "territory",
+		Short: "Manage territories",
+		Long: `Manage territories. A territory is a set of records that are replicated together. Run
+commands that change territories against a master.`,
+	}, territoryAdd(c),
+		cli.ListCommand(c, "territory", "List territories", "code", "name", "number"), territoryGrant(c), territoryRevoke(c))
 }
 
 func territoryAdd(c *cli.Env) *cobra.Command {
 	var name string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{Use: "add CODE", Short: "Add a territory", Example: `  tradepost territory add iberia --name "Spain and Portugal"`, Args: cli.Want("CODE")}
-	cmd.Flags().StringVar(&name, "name", "", "what people call it (default: its code)")
+	cmd.Flags().StringVar(&name, "name", "", "display name (default: the code)")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if name == "" {
@@ -38,7 +43,11 @@ func territoryAdd(c *cli.Env) *cobra.Command {
 func territoryGrant(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "grant SITE CODE...", Short: "Let a site hold territories", Args: cli.Want("SITE", "CODE..."), ValidArgsFunction: c.Live(cli.GrantNames),
+		Use:               "grant SITE CODE...",
+		Short:             "Replicate territories to a site",
+		Example:           `  tradepost territory grant lisbon iberia key-accounts`,
+		Args:              cli.Want("SITE", "CODE..."),
+		ValidArgsFunction: c.Live(cli.GrantNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeGrants(c, cmd, &wait, "add", args[0], args[1:])
 		},
@@ -49,7 +58,13 @@ func territoryGrant(c *cli.Env) *cobra.Command {
 
 func territoryRevoke(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "revoke SITE CODE...", Short: "Take territories from a site, whose replica then purges them", Args: cli.Want("SITE", "CODE..."), ValidArgsFunction: c.Live(cli.GrantNames)}
+	cmd := &cobra.Command{
+		Use:               "revoke SITE CODE...",
+		Short:             "Revoke territories from a site and purge its copy",
+		Example:           `  tradepost territory revoke lisbon key-accounts`,
+		Args:              cli.Want("SITE", "CODE..."),
+		ValidArgsFunction: c.Live(cli.GrantNames),
+	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := c.Confirm("purge " + strings.Join(args[1:], ", ") + " from the replicas of " + args[0]); err != nil {
@@ -60,7 +75,7 @@ func territoryRevoke(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// changeGrants adds to or removes from the set of a site's territories.
+// changeGrants adds territories to a site or removes them. verb is "add" or "remove".
 func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, verb, site string, codes []string) error {
 	return cli.Edit(c, cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 		for _, code := range codes {
@@ -69,7 +84,7 @@ func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, verb, site
 				return client.Edited{}, err
 			}
 			if len(page.Items) == 0 && code != "shared" {
-				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; tradepost territory list shows them"}
+				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; run tradepost territory list to see all territories"}
 			}
 		}
 		it, err := siteID(ctx, cl, site)

@@ -1,39 +1,45 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 func tokenCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "token", Short: "Admit new nodes"}, tokenCreate(c))
+	return cli.Grouped(&cobra.Command{Use: "token", Short: "Manage join tokens for new nodes"}, tokenCreate(c), tokenList(c), tokenRevoke(c))
 }
 
 func tokenCreate(c *cli.Env) *cobra.Command {
 	var site, role string
 	var ttl time.Duration
 	cmd := &cobra.Command{
-		Use: "create --site NAME", Short: "Print a join string, which lets one new node join, once",
-		Long: `Print a join string for tradepost join. It is a secret until used, and works once
-and only until --ttl has passed. Ask a master.`,
+		Use:   "create --site NAME",
+		Short: "Create a single-use join token for a new node",
+		Long: `Create a join token and print the join string to pass to "tradepost join". It can be
+used once and expires after --ttl. Keep it secret until it is used. Run this command
+against a master.`,
 		Example: `  tradepost token create --site lisbon --ttl 2h >join.txt`,
 		Args:    cli.Want(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&site, "site", "", "site of the new node")
 	f.StringVar(&role, "role", "replica", "role of the new node: replica or master")
-	f.DurationVar(&ttl, "ttl", 24*time.Hour, "how long the join string is valid")
+	f.DurationVar(&ttl, "ttl", 24*time.Hour, "time until the token expires")
 	cli.Complete(cmd, "role", "replica", "master")
 	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if site == "" {
-			return cli.Usage("--site", "name the site of the new node; tradepost site list shows them")
+			return cli.Usage("--site", "flag is required; run tradepost site list to see all sites")
 		}
 		cl, err := c.Client()
 		if err != nil {
@@ -50,4 +56,61 @@ and only until --ttl has passed. Ask a master.`,
 		return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 	}
 	return cmd
+}
+
+func tokenList(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the join tokens that can still be used",
+		Long:  "List the join tokens that can still be used. Secrets are never shown. Run this\ncommand against a master.",
+		Example: `  tradepost token list
+  tradepost token list --all`,
+		Args: cli.Want(),
+	}
+	all := cmd.Flags().Bool("all", false, "include used, revoked and expired tokens")
+	cmd.RunE = cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+		tokens, err := cl.JoinTokens(ctx)
+		if err != nil {
+			return err
+		}
+		tokens = slices.DeleteFunc(tokens, func(t api.JoinTokenInfo) bool { return !*all && t.Status != "open" })
+		g := cli.Columns("id", "site", "role", "status", "expires")
+		for _, t := range tokens {
+			g.Add(t.ID, t.Site, t.Role, t.Status, t.Expires.UTC().Format("2006-01-02 15:04 UTC"))
+		}
+		return c.Print(cli.List(tokens), g.Render)
+	})
+	return cmd
+}
+
+func tokenRevoke(c *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "revoke ID",
+		Short: "Revoke a join token so that no node can join with it",
+		Long: `Revoke a join token so that no node can join with it. Specify the ID that tradepost
+token list shows, or the join string itself. Run this command against a master.`,
+		Example:           `  tradepost token revoke "$(cat join.txt)"`,
+		Args:              cli.Want("ID"),
+		ValidArgsFunction: c.Live(openTokenIDs),
+		RunE: cli.AtNode(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			id := args[0]
+			if js, err := auth.ParseJoinString(id); err == nil {
+				id = js.Token.ID
+			}
+			if err := cl.RevokeJoinToken(ctx, id); err != nil {
+				return err
+			}
+			return cli.PrintDone(c, "revoked join token", id)
+		}),
+	}
+}
+
+func openTokenIDs(ctx context.Context, cl *client.Client, _ []string) (ids []string) {
+	tokens, _ := cl.JoinTokens(ctx) // completion reports no errors
+	for _, t := range tokens {
+		if t.Status == "open" {
+			ids = append(ids, t.ID)
+		}
+	}
+	return ids
 }

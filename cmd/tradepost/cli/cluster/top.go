@@ -16,16 +16,20 @@ import (
 )
 
 func topCommand(c *cli.Env) *cobra.Command {
-	view := liveView{orders: []string{"trouble", "site", "requests", "lag", "unsent", "rtt"}}
+	view := liveView{orders: []string{"health", "site", "requests", "lag", "pending", "rtt"}}
 	cmd := &cobra.Command{
-		Use: "top", Short: "Watch the fleet live",
-		Long: `Watch all nodes as the one at --addr knows them, those in trouble first. Ask a master:
-it hears of every node. RTT and HEARD are its own knowledge. The columns behind TOLD are
-what each node said of itself that long ago: masters tell every ten seconds, a quiet
-branch only every ten minutes. tradepost node top looks into one node.
+		Use:   "top",
+		Short: "Show a live view of all nodes",
+		Long: `Show a live view of all nodes as seen by the node at --addr, with unhealthy nodes first.
+Run this command against a master, because masters track every node.
+
+RTT and LAST SEEN are measured by the node at --addr. The columns after LAST REPORT come
+from each node's last health report. Masters report every 10 seconds, and an idle
+replica every 10 minutes. For details on one node, use "tradepost node top".
 
 Keys: ` + liveKeys,
-		Example: "  tradepost top\n  tradepost top --once --sort lag", Args: cli.Want(),
+		Example: "  tradepost operator top\n  tradepost operator top --once --sort lag",
+		Args:    cli.Want(),
 	}
 	view.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -53,16 +57,16 @@ Keys: ` + liveKeys,
 	return cmd
 }
 
-// A fleetFrame is the fleet at one moment.
+// A fleetFrame is the state of all nodes at one point in time.
 type fleetFrame struct {
 	At        time.Time      `json:"at"`
-	Status    api.Status     `json:"status"`               // of the node that was asked
-	Decisions *float64       `json:"decisions_per_second"` // since the frame before; null: not known
+	Status    api.Status     `json:"status"`               // of the node at --addr
+	Decisions *float64       `json:"decisions_per_second"` // since the previous frame; null if unknown
 	Nodes     []api.NodeText `json:"nodes"`
 }
 
 func (f fleetFrame) draw(order string) (head []string, table *cli.Grid, alarming []bool) {
-	table = cli.Columns("node", "site", "city", "role", "state", "rtt ms", "heard", "told", "req/s", "lag", "unsent", "records", "disk free", "version")
+	table = cli.Columns("node", "site", "city", "role", "state", "rtt ms", "last seen", "last report", "req/s", "lag", "pending", "records", "disk free", "version")
 	table.Right = []int{0, 5, 6, 7, 8, 9, 10, 11, 12}
 	troubled, unsent, requests := 0, 0, 0.0
 	for _, n := range f.sorted(order) {
@@ -77,7 +81,7 @@ func (f fleetFrame) draw(order string) (head []string, table *cli.Grid, alarming
 	}
 	return []string{
 		fmt.Sprintf("%s   seen from node %d at %s   %s", f.At.Format(time.TimeOnly), f.Status.Node, f.Status.Site, f.lead()),
-		fmt.Sprintf("%s, %d in trouble   rev %d, %s decisions/s   %.1f requests/s   %s unsent", cli.Count(len(f.Nodes), "node"), troubled, f.Status.Head, decisions, requests, cli.Count(unsent, "edit")),
+		fmt.Sprintf("%s, %d unhealthy   rev %d, %s decisions/s   %.1f requests/s   %s pending", cli.Count(len(f.Nodes), "node"), troubled, f.Status.Head, decisions, requests, cli.Count(unsent, "edit")),
 	}, table, alarming
 }
 
@@ -86,11 +90,11 @@ func (f fleetFrame) lead() string {
 	case s.MasterStatus != nil && s.Leader == 0:
 		return "NO LEADER"
 	case s.MasterStatus != nil:
-		return fmt.Sprintf("node %d leads", s.Leader)
+		return fmt.Sprintf("leader: node %d", s.Leader)
 	case s.ReplicaStatus != nil && s.Connected:
 		return "connected to " + s.Master
 	}
-	return "CUT OFF: this is what it heard last"
+	return "OFFLINE: showing last known state"
 }
 
 func vitalsOf(n api.NodeText) *api.Vitals { return cmp.Or(n.Vitals, &api.Vitals{}) }
@@ -98,7 +102,7 @@ func vitalsOf(n api.NodeText) *api.Vitals { return cmp.Or(n.Vitals, &api.Vitals{
 func (f fleetFrame) sorted(order string) []api.NodeText {
 	weight := func(n api.NodeText) float64 {
 		v := vitalsOf(n)
-		return map[string]float64{"trouble": float64(len(f.troubles(n))), "requests": v.Requests, "lag": v.LagSeconds, "unsent": float64(v.Unsent), "rtt": n.RTTMillis}[order]
+		return map[string]float64{"health": float64(len(f.troubles(n))), "requests": v.Requests, "lag": v.LagSeconds, "pending": float64(v.Unsent), "rtt": n.RTTMillis}[order]
 	}
 	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b api.NodeText) int {
 		if order == "site" {
@@ -133,26 +137,26 @@ func wholeSeconds(seconds *float64) string {
 	return ago(math.Round(*seconds))
 }
 
-// troubles names what is wrong with a node. A master hears of all every few seconds, and need not wait until their
-// vitals are overdue.
+// problems lists a node's health problems. A master has contact with every node every few seconds, so it
+// can flag a node as unreachable before its health report is overdue.
 func (f fleetFrame) troubles(n api.NodeText) (out []string) {
 	note := func(is bool, what string) {
 		if is {
 			out = append(out, what)
 		}
 	}
-	note(n.Silent || f.Status.MasterStatus != nil && !n.Self && (n.HeardSeconds == nil || *n.HeardSeconds > 90), "silent")
+	note(n.Silent || f.Status.MasterStatus != nil && !n.Self && (n.HeardSeconds == nil || *n.HeardSeconds > 90), "unreachable")
 	note(len(out) > 0 && n.State == "alive", "gossip only")
 	note(n.State != "" && n.State != "alive", n.State)
 	note(n.Frozen != "", "frozen")
 	if v := n.Vitals; v != nil {
 		note(v.NotReady != "", "not ready")
-		note(n.Role == "replica" && !v.Connected, "cut off")
-		note(v.Differs, "digest differs")
-		note(v.LagSeconds > 30, "behind")
+		note(n.Role == "replica" && !v.Connected, "offline")
+		note(v.Differs, "digest mismatch")
+		note(v.LagSeconds > 30, "lagging")
 		note(v.Lease != "" && v.Lease != "open", v.Lease)
 		note(v.DiskFree < v.DiskUsed/4, "disk low")
-		note(!v.CertificateEnds.IsZero() && v.CertificateEnds.Sub(f.At) < 7*24*time.Hour, "certificate ends")
+		note(!v.CertificateEnds.IsZero() && v.CertificateEnds.Sub(f.At) < 7*24*time.Hour, "certificate expiring")
 	}
 	return out
 }

@@ -21,7 +21,7 @@ func TestTop_Screen(t *testing.T) {
 	for i := range 200 {
 		f.Nodes = append(f.Nodes, api.NodeText{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Vitals: &api.Vitals{Connected: i != 150}})
 	}
-	var screen tea.Model = topScreen{liveView: liveView{orders: []string{"trouble", "site"}, order: "trouble"}, frame: f}
+	var screen tea.Model = topScreen{liveView: liveView{orders: []string{"health", "site"}, order: "health"}, frame: f}
 	for _, step := range []struct {
 		msg         tea.Msg
 		top, notice string
@@ -30,8 +30,8 @@ func TestTop_Screen(t *testing.T) {
 		{tea.KeyPressMsg{Code: 's', Text: "s"}, "site-000", ""},
 		{tea.KeyPressMsg{Code: tea.KeyUp}, "site-000", ""},
 		{tea.KeyPressMsg{Code: tea.KeyPgDown}, "site-010", ""},
-		{looked{err: errors.New("away")}, "site-010", "NOT LIVE: away"},
-		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", "NOT LIVE: away"},
+		{looked{err: errors.New("unreachable")}, "site-010", "NOT LIVE: unreachable"},
+		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", "NOT LIVE: unreachable"},
 		{looked{frame: fleetFrame{}}, "site-010", "PAUSED"},
 		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", ""},
 		{looked{frame: fleetFrame{Nodes: f.Nodes[7:9]}}, "site-007", ""},
@@ -64,7 +64,7 @@ func TestTop_IsNotLiveWhileALookHangs(t *testing.T) {
 		slow := func(context.Context) (frame, error) { return fleetFrame{At: <-time.After(20 * time.Second)}, nil }
 		sendNext(t.Context(), 5*time.Second, slow, func(m tea.Msg) { got += fmt.Sprintln(time.Since(began), m.(looked).err == nil) })
 		if want := "5s false\n20s true\n"; got != want {
-			t.Errorf("live at %q, want %q", got, want)
+			t.Errorf("got %q, want %q", got, want)
 		}
 	})
 }

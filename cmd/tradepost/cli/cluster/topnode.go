@@ -21,12 +21,15 @@ import (
 func nodeTop(c *cli.Env) *cobra.Command {
 	view := liveView{orders: []string{"requests", "time", "errors", "route"}}
 	cmd := &cobra.Command{
-		Use: "top", Short: "Watch live what one node is busy with",
-		Long: `Watch the node at --addr: processor, memory, and the requests to each route since the
-last look, read from its metrics. tradepost top shows the whole fleet.
+		Use:   "top",
+		Short: "Show a live view of one node's load",
+		Long: `Show the CPU usage, memory usage and requests per route of the node at --addr, based on
+its metrics. Rates cover the time since the last refresh. For all nodes, use "tradepost
+operator top".
 
 Keys: ` + liveKeys,
-		Example: "  tradepost node top --addr https://lisbon.example.com --sort time", Args: cli.Want(),
+		Example: "  tradepost node top --addr https://lisbon.example.com --sort time",
+		Args:    cli.Want(),
 	}
 	view.flags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -53,17 +56,17 @@ Keys: ` + liveKeys,
 	return cmd
 }
 
-// nodeCounters are the metrics of a node at one moment.
+// nodeCounters are a node's metrics at one point in time.
 type nodeCounters struct {
 	at     time.Time
-	values map[string]float64 // of counters and gauges, summed over their labels
+	values map[string]float64 // counters and gauges by name, summed over their labels
 	routes map[string]routeCounters
 }
 
 type routeCounters struct {
 	count, seconds float64
-	classes        map[string]float64  // requests by class of status
-	within         map[float64]float64 // requests by the seconds that they took at most
+	classes        map[string]float64  // request count by HTTP status class
+	within         map[float64]float64 // cumulative request count by latency bucket bound, in seconds
 }
 
 func readCounters(text []byte, at time.Time) (*nodeCounters, error) {
@@ -98,31 +101,31 @@ func readCounters(text []byte, at time.Time) (*nodeCounters, error) {
 	return c, nil
 }
 
-// A nodeFrame is what a node has done between two looks.
+// A nodeFrame is a node's activity between two polls.
 type nodeFrame struct {
 	At         time.Time   `json:"at"`
 	Status     api.Status  `json:"status"`
-	Cores      float64     `json:"cores"` // of processor time a second
+	Cores      float64     `json:"cores"` // CPU seconds per second
 	Memory     int64       `json:"memory_bytes"`
 	Goroutines int         `json:"goroutines"`
 	InFlight   int         `json:"in_flight"`
-	Routes     []routeLoad `json:"routes"` // that were ever asked for
+	Routes     []routeLoad `json:"routes"` // routes with at least one request since startup
 }
 
-// A routeLoad is the requests to a route; rates are a second.
+// A routeLoad summarizes the requests to a route. Rates are per second.
 type routeLoad struct {
 	Route    string  `json:"route"`
 	Requests float64 `json:"requests"`
-	Refused  float64 `json:"refused"` // with 4xx
-	Failed   float64 `json:"failed"`  // with 5xx
+	Refused  float64 `json:"refused"` // 4xx responses
+	Failed   float64 `json:"failed"`  // 5xx responses
 	Mean     float64 `json:"mean_ms,omitempty"`
-	P95      float64 `json:"p95_at_most_ms,omitempty"` // bound of its bucket; absent: no requests, or above all buckets
+	P95      float64 `json:"p95_at_most_ms,omitempty"` // upper bound of the bucket; omitted if there were no requests or p95 exceeds all buckets
 	Total    int     `json:"total"`                    // since the node started
 }
 
 func (c *nodeCounters) since(before *nodeCounters) nodeFrame {
 	seconds := max(c.at.Sub(before.at), time.Millisecond).Seconds()
-	rate := func(now, then float64) float64 { return max(0, now-then) / seconds } // counters begin anew with a restart
+	rate := func(now, then float64) float64 { return max(0, now-then) / seconds } // counters reset on restart
 	const cpu = "process_cpu_seconds_total"
 	f := nodeFrame{At: c.at, Cores: rate(c.values[cpu], before.values[cpu]), Memory: int64(c.values["process_resident_memory_bytes"]),
 		Goroutines: int(c.values["go_goroutines"]), InFlight: int(c.values["tradepost_http_requests_in_flight"])}
@@ -140,7 +143,8 @@ func (c *nodeCounters) since(before *nodeCounters) nodeFrame {
 	return f
 }
 
-// p95 returns the least bound in seconds within which 95 % of the requests since before were answered, 0 if there is none.
+// p95 returns the smallest bucket bound, in seconds, that covers 95% of the requests since before. It
+// returns 0 if there is none.
 func (r routeCounters) p95(before routeCounters) float64 {
 	for _, bound := range slices.Sorted(maps.Keys(r.within)) {
 		if r.within[bound]-before.within[bound] >= 0.95*(r.count-before.count) && !math.IsInf(bound, 1) {
@@ -159,7 +163,7 @@ func (f nodeFrame) draw(order string) (head []string, table *cli.Grid, alarming 
 	for _, r := range slices.SortedStableFunc(slices.Values(f.Routes), func(a, b routeLoad) int { return cmp.Compare(weight(b), weight(a)) }) {
 		mean, p95 := "-", "-"
 		if r.Requests > 0 {
-			mean, p95 = millisText(r.Mean), "long"
+			mean, p95 = millisText(r.Mean), ">max"
 		}
 		if r.P95 > 0 {
 			p95 = fmt.Sprintf("≤%g", r.P95)
@@ -170,7 +174,7 @@ func (f nodeFrame) draw(order string) (head []string, table *cli.Grid, alarming 
 	s := f.Status
 	first := fmt.Sprintf("%s   node %d at %s, %s, %s   rev %d, lag %s", f.At.Format(time.TimeOnly), s.Node, s.Site, s.Role, cmp.Or(s.NotReady, "ready"), s.Head, ago(s.LagSeconds))
 	if s.ReplicaStatus != nil {
-		first += fmt.Sprintf("   %s unsent", cli.Count(s.Outbox.Entries, "edit"))
+		first += fmt.Sprintf("   %s pending", cli.Count(s.Outbox.Entries, "edit"))
 	}
 	return []string{first, fmt.Sprintf("cpu %.0f %%   memory %s   %s   %s in flight", 100*f.Cores, cli.Size(f.Memory), cli.Count(f.Goroutines, "goroutine"), cli.Count(f.InFlight, "request"))}, table, alarming
 }

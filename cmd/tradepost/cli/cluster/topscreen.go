@@ -16,15 +16,15 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// A frame is one moment of a live view. As JSON it is what -o json prints.
+// A frame is one refresh of a live view. -o json prints it as JSON.
 type frame interface {
-	// draw returns the lines above the table, the table in the named order, and which of its rows need attention.
+	// draw returns the header lines, the table sorted by order, and which rows to highlight.
 	draw(order string) (head []string, table *cli.Grid, alarming []bool)
 }
 
-// A liveView is a command that shows frames until it is told to quit.
+// A liveView holds the options of a command that refreshes its output until the user quits.
 type liveView struct {
-	orders []string // by which the table can be sorted; the first is the default
+	orders []string // available sort orders; the first is the default
 	order  string
 	every  time.Duration
 	once   bool
@@ -33,19 +33,20 @@ type liveView struct {
 const liveKeys = "q quit   s sort   space pause   ↑ ↓ PgUp PgDn scroll"
 
 func (v *liveView) flags(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&v.every, "every", 2*time.Second, "time between two looks")
-	cmd.Flags().BoolVar(&v.once, "once", false, "print one page and exit, as when the output is no terminal")
-	cmd.Flags().StringVar(&v.order, "sort", v.orders[0], "order of the rows: "+strings.Join(v.orders, ", "))
+	cmd.Flags().DurationVar(&v.every, "interval", 2*time.Second, "refresh interval")
+	cmd.Flags().BoolVar(&v.once, "once", false, "print once and exit (the default if output is not a terminal)")
+	cmd.Flags().StringVar(&v.order, "sort", v.orders[0], "sort order: "+strings.Join(v.orders, ", "))
 	cli.Complete(cmd, "sort", v.orders...)
 }
 
-// showLive shows what look returns. Rates need two looks, so a single page is the second frame.
+// showLive displays the frames that poll returns. Rates need two samples, so non-interactive output shows
+// the second frame.
 func showLive(ctx context.Context, c *cli.Env, v liveView, look func(context.Context) (frame, error)) error {
 	if !slices.Contains(v.orders, v.order) {
-		return cli.Usage("--sort", "%q is not one of %s", v.order, strings.Join(v.orders, ", "))
+		return cli.Usage("--sort", "invalid value %q: must be one of %s", v.order, strings.Join(v.orders, ", "))
 	}
 	if v.every < 100*time.Millisecond {
-		return cli.Usage("--every", "%s is less than 100ms", v.every)
+		return cli.Usage("--interval", "invalid value %s: must be at least 100ms", v.every)
 	}
 	f, err := look(ctx)
 	if err != nil {
@@ -91,11 +92,11 @@ func runScreen(ctx context.Context, c *cli.Env, s topScreen, next func(context.C
 	return nil
 }
 
-// lookPatience is how long a look may take before the page is no longer called live.
+// pollTimeout is how long a poll may take before the view is marked as not live.
 const lookPatience = 3 * time.Second
 
-// sendNext sends what next returns, and an error before that if it is overdue. It does not give next up, since on a
-// slow line no look would ever end.
+// sendNext sends the result of next, preceded by an error if it takes longer than due. It does not cancel
+// next, because on a slow connection no poll would ever complete.
 func sendNext(ctx context.Context, due time.Duration, next func(context.Context) (frame, error), send func(tea.Msg)) {
 	result := make(chan looked)
 	go func() {
@@ -106,25 +107,26 @@ func sendNext(ctx context.Context, due time.Duration, next func(context.Context)
 	case l := <-result:
 		send(l)
 	case <-time.After(due):
-		send(looked{err: fmt.Errorf("the node has not answered for more than %s", due)})
+		send(looked{err: fmt.Errorf("no response from the node for more than %s", due)})
 		send(<-result)
 	}
 }
 
-// looked is the result of a look.
+// A pollResult is the result of one poll.
 type looked struct {
 	frame frame
 	err   error
 }
 
-// A topScreen is a live view in a terminal. While the node does not answer it keeps the last frame, and says so.
+// A topScreen is a live view in a terminal. While the node is unreachable, it shows the last frame and a
+// warning.
 type topScreen struct {
 	liveView
 	frame         frame
 	err           error
 	paused        bool
 	width, height int
-	first         int // row at the top
+	first         int // index of the first visible row
 }
 
 func (topScreen) Init() tea.Cmd { return nil }
@@ -154,7 +156,8 @@ func (s topScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return s, nil
 }
 
-// room is how many rows fit beside the head, the line for trouble, the names of the columns, and the keys.
+// visibleRows returns how many rows fit in addition to the header lines, the notice, the column names and
+// the key help.
 func (s topScreen) room(head []string) int { return max(1, s.height-len(head)-3) }
 
 func (s topScreen) View() tea.View {

@@ -11,15 +11,20 @@ import (
 )
 
 func wanCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "wan", Short: "Measure the lines between sites; cut and heal those of tradepost dev"},
+	return cli.Grouped(&cobra.Command{
+		Use:   "wan",
+		Short: "Measure WAN links and simulate outages",
+		Long: `Measure the network links between sites. The cut, heal and show commands control the
+simulated WAN of "tradepost dev".`,
+	},
 		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
-		wanChange(c, "cut SITE", "Cut a site off the simulated WAN", cli.Want("SITE"), "cut", (*client.Client).CutWan),
-		wanChange(c, "heal [SITE]", "Mend the simulated lines of a site, or all", cli.Want("[SITE]"), "healed", (*client.Client).HealWan),
+		wanChange(c, "cut SITE", "Disconnect a site from the simulated WAN", "  tradepost wan cut lagos", cli.Want("SITE"), "cut", (*client.Client).CutWan),
+		wanChange(c, "heal [SITE]", "Reconnect one or all sites to the simulated WAN", "  tradepost wan heal lagos\n  tradepost wan heal", cli.Want("[SITE]"), "healed", (*client.Client).HealWan),
 		wanShow(c))
 }
 
-func wanChange(c *cli.Env, use, short string, args cobra.PositionalArgs, word string, change func(*client.Client, context.Context, string) error) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Args: args, ValidArgsFunction: c.Live(cli.Named("site", "name")), RunE: func(cmd *cobra.Command, args []string) error {
+func wanChange(c *cli.Env, use, short, example string, args cobra.PositionalArgs, word string, change func(*client.Client, context.Context, string) error) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Example: example, Args: args, ValidArgsFunction: c.Live(cli.Named("site", "name")), RunE: func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
@@ -36,24 +41,30 @@ func wanChange(c *cli.Env, use, short string, args cobra.PositionalArgs, word st
 }
 
 func wanShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show", Short: "Show the simulated lines between the sites", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		links, err := api.Wan(cmd.Context())
-		if err != nil {
-			return err
-		}
-		g := cli.Columns("from", "to", "round trip", "state", "bytes")
-		g.Right = []int{2, 4}
-		for _, l := range links {
-			state := "up"
-			if l.Cut {
-				state = "cut"
+	return &cobra.Command{
+		Use:     "show",
+		Short:   "Show the links of the simulated WAN",
+		Example: `  tradepost wan show`,
+		Args:    cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
 			}
-			g.Add(l.A, l.B, fmt.Sprintf("%.1f ms", l.RTTMillis), state, l.Bytes)
-		}
-		return c.Print(cli.List(links), g.Render)
-	}}
+			links, err := api.Wan(cmd.Context())
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("from", "to", "rtt", "state", "bytes")
+			g.Right = []int{2, 4}
+			for _, l := range links {
+				state := "online"
+				if l.Cut {
+					state = "offline"
+				}
+				g.Add(l.A, l.B, fmt.Sprintf("%.1f ms", l.RTTMillis), state, l.Bytes)
+			}
+			return c.Print(cli.List(links), g.Render)
+		},
+	}
 }

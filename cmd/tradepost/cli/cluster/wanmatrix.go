@@ -15,7 +15,7 @@ import (
 
 func notePartial(c *cli.Env, partial bool) {
 	if partial {
-		c.Note("this node reaches no master: what it tells of other nodes is old or missing")
+		c.Note("This node cannot reach a master, so its data about other nodes may be stale or missing.")
 	}
 }
 
@@ -31,12 +31,14 @@ func wanTable(ctx context.Context, c *cli.Env) (wan.Table, error) {
 
 func wanMatrix(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "matrix [SITE...]", Short: "Show the round trips between all locations",
-		Long: `Show the median round trip in milliseconds from each location to each other, or among
-the sites and cities named. What nobody has measured is imported, estimated, or left
-open, and marked so. tradepost wan links has the figures behind it.`,
-		Example: "  tradepost wan matrix\n  tradepost wan matrix lisbon tokyo -o json",
-		Args:    cli.Want("[SITE...]"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Use:   "matrix [SITE...]",
+		Short: "Show round-trip times between locations",
+		Long: `Show the median round-trip time, in milliseconds, between all locations or between the
+given sites and cities. Unmeasured pairs are marked as imported, estimated or unknown.
+For the underlying measurements, use "tradepost wan links".`,
+		Example:           "  tradepost wan matrix\n  tradepost wan matrix lisbon tokyo -o json",
+		Args:              cli.Want("[SITE...]"),
+		ValidArgsFunction: c.Live(cli.Named("site", "name")),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := wanTable(cmd.Context(), c)
@@ -53,7 +55,7 @@ open, and marked so. tradepost wan links has the figures behind it.`,
 	return cmd
 }
 
-// sourceMarks stand before the figures that no node has measured.
+// sourceMarks are the prefixes for values that were not measured by a node.
 var sourceMarks = map[wan.Source]string{wan.Estimated: "~", wan.Imported: "i", wan.HTTP: "c", wan.Browser: "c"}
 
 func showMatrix(w io.Writer, t wan.Table, now time.Time) {
@@ -79,13 +81,13 @@ func showMatrix(w io.Writer, t wan.Table, now time.Time) {
 	}
 	g.Render(w)
 	if len(t.Cells) == 0 {
-		fmt.Fprintln(w, "\nNothing is measured yet; `tradepost wan probe` does it now.")
+		fmt.Fprintln(w, "\nNo measurements yet. Run `tradepost wan probe` to measure now.")
 		return
 	}
-	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\nMatrix %s; its oldest figure is %s old.\n", t.Matrix().ID(), ago(now.Sub(oldest).Seconds()))
+	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\nMatrix %s; the oldest value is %s old.\n", t.Matrix().ID(), ago(now.Sub(oldest).Seconds()))
 }
 
-// millisText writes milliseconds so that a short time does not look like none.
+// millisText formats milliseconds so that a very short time does not appear as zero.
 func millisText(ms float64) string {
 	if ms < 0.1 {
 		return "<0.1"
@@ -95,10 +97,13 @@ func millisText(ms float64) string {
 
 func wanExport(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "export", Short: "Write the round trips as CSV",
-		Long: `Write the measured and imported round trips to standard output as from,to,rtt_ms,
-which wan import, plan --rtt and dev --wan read. Estimates and unknown pairs have no line.`,
-		Example: "  tradepost wan export > measured.csv", Args: cli.Want(),
+		Use:   "export",
+		Short: "Export round-trip times as CSV",
+		Long: `Write the measured and imported round-trip times to standard output as CSV with the
+columns from,to,rtt_ms. Estimated and unknown pairs are omitted. "wan import", "plan
+--rtt" and "dev --wan" accept this format.`,
+		Example: "  tradepost wan export > measured.csv",
+		Args:    cli.Want(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t, err := wanTable(cmd.Context(), c)
 			if err != nil {
@@ -112,16 +117,21 @@ which wan import, plan --rtt and dev --wan read. Estimates and unknown pairs hav
 func wanImport(c *cli.Env) *cobra.Command {
 	var forget bool
 	cmd := &cobra.Command{
-		Use: "import [FILE]", Short: "Give the cluster round trips for places where no node stands",
-		Long: `Give the masters round trips from a CSV file, from,to,rtt_ms or a square table, instead
-of those imported before. They count only for pairs that neither nodes nor admins have
-measured. The name world stands for 24 cities, measured in July 2020. Ask a master.`,
-		Example: "  tradepost wan import carrier.csv\n  tradepost wan import world\n  tradepost wan import --clear", Args: cli.Want("[FILE]"),
+		Use:   "import [FILE]",
+		Short: "Import round-trip times for locations without a node",
+		Long: `Import round-trip times from a CSV file, replacing any previous import. The file has the
+columns from,to,rtt_ms or is a square matrix. Pass "world" as FILE for a built-in matrix
+of 24 cities, measured in July 2020.
+
+Imported values apply only to pairs that no node or admin has measured. Run this command
+against a master.`,
+		Example: "  tradepost wan import carrier.csv\n  tradepost wan import world\n  tradepost wan import --clear",
+		Args:    cli.Want("[FILE]"),
 	}
-	cmd.Flags().BoolVar(&forget, "clear", false, "forget what was imported")
+	cmd.Flags().BoolVar(&forget, "clear", false, "delete the imported values")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if forget == (len(args) == 1) {
-			return cli.Usage("FILE", "name a file, or say --clear")
+			return cli.Usage("FILE", "specify a file, or pass --clear")
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -131,7 +141,7 @@ measured. The name world stands for 24 cities, measured in July 2020. Ask a mast
 			if err := api.ClearWan(cmd.Context()); err != nil {
 				return err
 			}
-			return cli.PrintDone(c, "cleared", "the imported round trips")
+			return cli.PrintDone(c, "cleared", "imported round-trip times")
 		}
 		m, err := roundTrips(cmd.Context(), c, args[0])
 		if err != nil {
@@ -144,7 +154,7 @@ measured. The name world stands for 24 cities, measured in July 2020. Ask a mast
 		if err := api.ImportWan(cmd.Context(), &csv); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "imported", "round trips between "+cli.Count(len(m.Sites), "location"))
+		return cli.PrintDone(c, "imported", "round-trip times between "+cli.Count(len(m.Sites), "location"))
 	}
 	return cmd
 }
@@ -160,17 +170,23 @@ func demand(ctx context.Context, c *cli.Env) ([]wan.Demand, error) {
 }
 
 func wanDemand(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "demand", Short: "Show the requests a second of the last week, by where clients are and by role", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		counted, err := demand(cmd.Context(), c)
-		if err != nil {
-			return err
-		}
-		g := cli.Columns("clients in", "application/s", "platform/s", "edits/s", "over")
-		g.Right = []int{1, 2, 3}
-		rate := func(v float64) string { return fmt.Sprintf("%.3f", v) }
-		for _, d := range counted {
-			g.Add(d.Location, rate(d.Requests["application"]), rate(d.Requests["platform"]), rate(d.Edits), ago(d.Seconds))
-		}
-		return c.Print(cli.List(counted), g.Render)
-	}}
+	return &cobra.Command{
+		Use:     "demand",
+		Short:   "Show last week's request rates by location and role",
+		Example: `  tradepost wan demand`,
+		Args:    cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			counted, err := demand(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			g := cli.Columns("location", "application/s", "platform/s", "edits/s", "period")
+			g.Right = []int{1, 2, 3}
+			rate := func(v float64) string { return fmt.Sprintf("%.3f", v) }
+			for _, d := range counted {
+				g.Add(d.Location, rate(d.Requests["application"]), rate(d.Requests["platform"]), rate(d.Edits), ago(d.Seconds))
+			}
+			return c.Print(cli.List(counted), g.Render)
+		},
+	}
 }

@@ -21,24 +21,26 @@ func wanProbe(c *cli.Env) *cobra.Command {
 	var throughput, here, detailed bool
 	var as string
 	cmd := &cobra.Command{
-		Use: "probe", Short: "Measure the lines of a node, or of this machine, now",
-		Long: `Have the node send 20 echoes to each node that it can reach: by TCP to the sync ports of
-masters and relays, by UDP to all that gossip. Nodes do so by themselves too, a few lines
-at a time.
+		Use:   "probe",
+		Short: "Measure the links from a node or from this machine",
+		Long: `Send 20 probes from the node at --addr to every node that it can reach: over TCP to the
+sync ports of masters and relays, and over UDP to nodes that use gossip. Nodes also
+probe automatically, a few links at a time.
 
-With --from-here this machine sends 20 requests to the HTTP port of each node instead,
-without the token. With --as a master keeps the result, so that plans know an office
-that has no node.`,
-		Example: "  tradepost wan probe --throughput\n  tradepost wan probe --from-here --as Porto", Args: cli.Want(),
+With --from-here, this machine instead sends 20 unauthenticated requests to the HTTP
+port of each node. Add --as to store the results on a master, so that plans can include
+an office that has no node.`,
+		Example: "  tradepost wan probe --throughput\n  tradepost wan probe --from-here --as Porto",
+		Args:    cli.Want(),
 	}
-	cmd.Flags().BoolVar(&throughput, "throughput", false, "also fetch 256 KiB over each TCP line")
-	cmd.Flags().BoolVar(&here, "from-here", false, "measure from this machine")
-	cmd.Flags().StringVar(&as, "as", "", "site or city of this machine, under which the result is kept")
+	cmd.Flags().BoolVar(&throughput, "throughput", false, "also measure throughput by downloading 256 KiB over each TCP link")
+	cmd.Flags().BoolVar(&here, "from-here", false, "measure from this machine instead of the node")
+	cmd.Flags().StringVar(&as, "as", "", "site or city to store this machine's results under")
 	cmd.MarkFlagsMutuallyExclusive("throughput", "from-here")
-	cli.DetailedFlag(cmd, &detailed, "echoes were lost")
+	cli.DetailedFlag(cmd, &detailed, "any probes were lost")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if as != "" && (!here || !wan.ValidLocation(as)) {
-			return cli.Usage("--as", "want the name of a site or city, together with --from-here")
+			return cli.Usage("--as", "must be a site or city name, and requires --from-here")
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -49,7 +51,7 @@ that has no node.`,
 			links, err = probeFromHere(cmd.Context(), c, api, as)
 		} else {
 			if !cmd.Flags().Changed("timeout") {
-				api.HTTP.Timeout = max(c.Timeout, 10*time.Minute) // each line that is down takes 10 s
+				api.HTTP.Timeout = max(c.Timeout, 10*time.Minute) // each unreachable node takes 10 s
 			}
 			links, err = api.ProbeWan(cmd.Context(), throughput)
 		}
@@ -61,7 +63,8 @@ that has no node.`,
 	return cmd
 }
 
-// probeFromHere measures the way to each node, and has the node of api keep that unless as is empty.
+// probeFromHere measures the round-trip time from this machine to each node. If as is not empty, it stores
+// the results in the cluster under that location.
 func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, as string) ([]wan.Link, error) {
 	nodes, err := cl.Nodes(ctx)
 	if err != nil {
@@ -89,7 +92,8 @@ func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, as string
 	return links, cl.RecordWan(ctx, as, trains)
 }
 
-// echo measures the way to a node. It goes without the token, for the address may be only what a branch claims.
+// echo measures round-trip times to a node. It sends no token, because the address may be an unverified
+// one that a replica reported.
 func echo(ctx context.Context, cl *client.Client, n api.NodeText) ([]time.Duration, error) {
 	scheme, _, _ := strings.Cut(cl.BaseURL, "://")
 	to := &client.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: cl.HTTP}
@@ -100,29 +104,40 @@ func echo(ctx context.Context, cl *client.Client, n api.NodeText) ([]time.Durati
 }
 
 func wanLinks(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "links", Short: "Show the last probe of every line: round trips, jitter, loss, throughput", Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		links, err := api.WanLinks(cmd.Context())
-		if err != nil {
-			return err
-		}
-		notePartial(c, links.Partial)
-		return printLinks(c, links.Items)
-	}}
+	return &cobra.Command{
+		Use:     "links",
+		Short:   "Show the latency, jitter, loss and throughput of each link",
+		Long:    `Show the latest probe result for each link.`,
+		Example: `  tradepost wan links`,
+		Args:    cli.Want(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			links, err := api.WanLinks(cmd.Context())
+			if err != nil {
+				return err
+			}
+			notePartial(c, links.Partial)
+			return printLinks(c, links.Items)
+		},
+	}
 }
 
 func wanHistory(c *cli.Env) *cobra.Command {
 	var last time.Duration
 	cmd := &cobra.Command{
-		Use: "history [SITE] [SITE]", Short: "Show earlier probes of the lines of a site, or between two",
-		Long: `Show earlier probes, the oldest first. A node keeps the last 20,000 that it has made or
-heard of: a master hears of all nodes, a branch keeps its own for longer.`,
-		Example: "  tradepost wan history lisbon frankfurt --last 72h", Args: cli.Want("[SITE]", "[SITE]"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Use:   "history [SITE] [SITE]",
+		Short: "Show past probe results for a site or a pair of sites",
+		Long: `Show past probe results, oldest first. Each node keeps the last 20,000 results that it
+measured or received. A master has results from all nodes; a replica keeps its own
+results for longer.`,
+		Example:           "  tradepost wan history lisbon frankfurt --last 72h",
+		Args:              cli.Want("[SITE]", "[SITE]"),
+		ValidArgsFunction: c.Live(cli.Named("site", "name")),
 	}
-	cmd.Flags().DurationVar(&last, "last", 24*time.Hour, "how far back")
+	cmd.Flags().DurationVar(&last, "last", 24*time.Hour, "time range to show, ending now")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -140,7 +155,7 @@ heard of: a master hears of all nodes, a branch keeps its own for longer.`,
 }
 
 func printLinks(c *cli.Env, links []wan.Link) error {
-	g := cli.Columns("probed", "from", "to", "by", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
+	g := cli.Columns("probed", "from", "to", "source", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
 	g.Right, g.Whole = []int{4, 5, 6, 7, 8, 9}, true
 	end := func(location string, node uint32) string {
 		if node == 0 {

@@ -12,20 +12,19 @@ func agendaCommand(c *cli.Env) *cobra.Command {
 	var user, queue string
 	var days int
 	cmd := &cobra.Command{
-		Use: "agenda", Short: "What is to be done, and what is late", Args: cobra.NoArgs,
-		Long: `Show tasks, reminders, and cases to answer and solve, the earliest first, as far as
-this node knows. Cases have times to answer and to solve them where a service level
-says so: see docs/service.md.`,
-		Example: `  tradepost agenda --user ana@example.com
-  tradepost agenda --queue Support --days 1`,
+		Use: "tasks", Short: "List upcoming and overdue tasks", Args: cobra.NoArgs,
+		Long: `List the tasks, reminders and case deadlines on this node, earliest first. A case has
+response and resolution deadlines if an SLA applies to it. See docs/service.md.`,
+		Example: `  tradepost user tasks --user ana@example.com
+  tradepost user tasks --queue Support --days 1`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&user, "user", "", "whose: e-mail address or id (default: everybody's)")
-	f.StringVar(&queue, "queue", "", "of which queue: name or id")
-	f.IntVar(&days, "days", 7, "how far ahead, up to 366")
+	f.StringVar(&user, "user", "", "filter by user email address or ID (default: all users)")
+	f.StringVar(&queue, "queue", "", "filter by queue name or ID")
+	f.IntVar(&days, "days", 7, "number of days to look ahead, at most 366")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if days < 1 || days > 366 {
-			return cli.Usage("--days", "%d is not from 1 to 366", days)
+			return cli.Usage("--days", "must be between 1 and 366, got %d", days)
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -35,11 +34,11 @@ says so: see docs/service.md.`,
 		if err != nil {
 			return err
 		}
-		g := cli.Columns("by", "", "what", "title", "account", "id")
+		g := cli.Columns("due", "", "kind", "title", "account", "id")
 		for _, d := range duties {
 			late := ""
 			if d.Late {
-				late = "late"
+				late = "overdue"
 			}
 			by := d.By
 			if at, err := time.Parse(time.RFC3339, by); err == nil {

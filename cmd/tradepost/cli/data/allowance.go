@@ -16,15 +16,15 @@ import (
 )
 
 func allowanceCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "allowance", Short: "What each site may promise without asking: goods and credit",
-		Long: `What each site may promise without asking: pieces of a product, and credit of its
-customers. Only a master changes it. See docs/stock.md.`}, allowanceList(c), allowanceSet(c), allowanceCredit(c), allowanceTransfer(c))
+	return cli.Grouped(&cobra.Command{Use: "allocation", Short: "Manage the stock and credit allocated to sites",
+		Long: `Manage allocations: the product stock and customer credit that each site can commit
+without approval. Allocations can be changed only on a master. See docs/stock.md.`}, allowanceList(c), allowanceSet(c), allowanceCredit(c), allowanceTransfer(c))
 }
 
 func allowanceList(c *cli.Env) *cobra.Command {
 	var site string
-	cmd := &cobra.Command{Use: "list", Short: "Show what is where, and what is left of it", Args: cli.Want(), Example: `  tradepost allowance list --site lisbon`}
-	cmd.Flags().StringVar(&site, "site", "", "of one site only")
+	cmd := &cobra.Command{Use: "list", Short: "List allocations and the amounts available", Args: cli.Want(), Example: `  tradepost sales allocation list --site lisbon`}
+	cmd.Flags().StringVar(&site, "site", "", "filter by site")
 	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
@@ -39,7 +39,7 @@ func allowanceList(c *cli.Env) *cobra.Command {
 			q.Filter = "site == " + query.Literal(crm.TextValue(site))
 		}
 		var items []api.Item
-		g := cli.Columns("site", "what", "granted", "returned", "reserved", "shipped", "free")
+		g := cli.Columns("site", "item", "allocated", "returned", "reserved", "shipped", "available")
 		for _, entity := range []string{"allowance", "credit_limit"} {
 			for it, err := range cl.List(cmd.Context(), entity, q) {
 				if err != nil {
@@ -50,9 +50,9 @@ func allowanceList(c *cli.Env) *cobra.Command {
 					g.Add(it.Text("site"), it.Text("product"), it.Text("granted"), it.Text("returned"), it.Text("reserved"), it.Text("shipped"), it.Text("free"))
 					continue
 				}
-				what := "credit of all others"
+				what := "shared credit"
 				if account := it.Text("account"); account != "" {
-					what = "credit of " + account
+					what = "credit for " + account
 				}
 				g.Add(it.Text("site"), what, it.Text("granted"), "", it.Text("used"), "", it.Text("free"))
 			}
@@ -66,18 +66,20 @@ func allowanceSet(c *cli.Env) *cobra.Command {
 	var more string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "set SITE PRODUCT [PIECES]", Short: "Say how many pieces of a product a site may promise", Args: cli.Want("SITE", "PRODUCT", "[PIECES]"),
-		Long: `Say how many pieces of a product a site may promise, by the product's code or id:
-all that it has ever been given, whatever of it is sold. --add gives more, or with a
-minus takes some back. What the site has promised cannot be taken back.`,
-		Example: `  tradepost allowance set lisbon BRASS 40
-  tradepost allowance set lisbon BRASS --add 10`,
+		Use: "set SITE PRODUCT [QUANTITY]", Short: "Set a site's stock allocation for a product", Args: cli.Want("SITE", "PRODUCT", "[QUANTITY]"),
+		Long: `Set the quantity of a product that is allocated to a site. PRODUCT is a product code or
+ID. QUANTITY is the cumulative total, including units that were already sold.
+
+Use --add to increase the allocation, or to reduce it with a negative number. Units that
+the site has already committed cannot be withdrawn.`,
+		Example: `  tradepost sales allocation set lisbon BRASS 40
+  tradepost sales allocation set lisbon BRASS --add 10`,
 	}
-	cmd.Flags().StringVar(&more, "add", "", "pieces more than now, or with a minus less")
+	cmd.Flags().StringVar(&more, "add", "", "quantity to add; a negative number reduces the allocation")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if (len(args) == 3) == (more != "") {
-			return cli.Usage("PIECES", "say how many in all, or how many more with --add")
+			return cli.Usage("QUANTITY", "pass either a total quantity or --add")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			product, err := keyed(ctx, cl, "product", "code", args[1])
@@ -98,13 +100,13 @@ func allowanceCredit(c *cli.Env) *cobra.Command {
 	var account string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "credit SITE AMOUNT", Short: "Say how much customers may owe to a site", Args: cli.Want("SITE", "AMOUNT"),
-		Long: `Say how much a customer may owe to a site, or without --account, how much all
-together may who have no limit of their own there.`,
-		Example: `  tradepost allowance credit lisbon "5000 EUR" --account Acme
-  tradepost allowance credit lisbon "20000 EUR"`,
+		Use: "credit SITE AMOUNT", Short: "Set a credit limit at a site", Args: cli.Want("SITE", "AMOUNT"),
+		Long: `Set a customer's credit limit at a site. Without --account, set the limit that is shared
+by all customers who have no limit of their own at the site.`,
+		Example: `  tradepost sales allocation credit lisbon "5000 EUR" --account Acme
+  tradepost sales allocation credit lisbon "20000 EUR"`,
 	}
-	cmd.Flags().StringVar(&account, "account", "", "the customer: name or id")
+	cmd.Flags().StringVar(&account, "account", "", "name or ID of the customer's account")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
@@ -127,13 +129,13 @@ together may who have no limit of their own there.`,
 func allowanceTransfer(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "transfer FROM TO PRODUCT PIECES", Short: "Give pieces of one site to another", Args: cli.Want("FROM", "TO", "PRODUCT", "PIECES"),
-		Example: `  tradepost allowance transfer lisbon porto BRASS 5`,
+		Use: "transfer FROM TO PRODUCT QUANTITY", Short: "Transfer allocated stock between sites", Args: cli.Want("FROM", "TO", "PRODUCT", "QUANTITY"),
+		Example: `  tradepost sales allocation transfer lisbon porto BRASS 5`,
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if strings.HasPrefix(args[3], "-") {
-			return cli.Usage("PIECES", "name the sites the other way round")
+			return cli.Usage("QUANTITY", "must not be negative; swap FROM and TO instead")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			product, err := keyed(ctx, cl, "product", "code", args[2])
@@ -143,7 +145,7 @@ func allowanceTransfer(c *cli.Env) *cobra.Command {
 			m := api.MutationText{Intent: "allowance.transfer", Ops: []crm.OpText{
 				added("allowance", derive.AllowanceID(args[0], product), "-"+args[3]), added("allowance", derive.AllowanceID(args[1], product), args[3])}}
 			if _, _, err := cl.Get(ctx, "allowance", m.Ops[0].Record, client.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
-				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site was given none of " + args[2] + " that it could pass on; see tradepost allowance list"}
+				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site has no allocation of " + args[2] + " to transfer; run `tradepost sales allocation list`"}
 			}
 			if _, _, err := cl.Get(ctx, "allowance", m.Ops[1].Record, client.Asked{}); crm.CodeOf(err) == crm.CodeNotFound {
 				m.Ops[1] = crm.OpText{Op: "create", Entity: "allowance", Fields: map[string]json.RawMessage{"site": rawText(args[1]), "product": rawText(product.String()), "granted": rawText(args[3])}}
@@ -158,14 +160,14 @@ func allowanceTransfer(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// A grant is the record of what a site was given of something.
+// An allocationRef identifies a site's stock allocation or credit limit.
 type grant struct {
 	entity string
 	id     crm.RecordID
-	of     api.Fields // what tells it from others
+	of     api.Fields // the fields that identify the record
 }
 
-// give sets what is granted, or adds to it, and makes the record if there is none.
+// set sets the allocated amount, or adds to it. It creates or restores the record if needed.
 func (g grant) give(ctx context.Context, cl *client.Client, amount string, add bool, w client.Wait) (client.Edited, error) {
 	it, _, err := cl.Get(ctx, g.entity, g.id.String(), client.Asked{})
 	if crm.CodeOf(err) == crm.CodeDeleted {
@@ -193,12 +195,12 @@ func added(entity string, id crm.RecordID, amount string) crm.OpText {
 func rawText(s string) json.RawMessage {
 	b, err := json.Marshal(s)
 	if err != nil {
-		panic("a text does not encode: " + err.Error())
+		panic("encode string: " + err.Error())
 	}
 	return b
 }
 
-// keyed returns the id of the record that a text names: by its id, or by the field.
+// resolveID returns the ID of the record that name refers to. name is an ID or a value of field.
 func keyed(ctx context.Context, api *client.Client, entity, field, name string) (crm.RecordID, error) {
 	if id, err := crm.ParseRecordID(name); err == nil {
 		return id, nil
@@ -208,9 +210,9 @@ func keyed(ctx context.Context, api *client.Client, entity, field, name string) 
 	case err != nil:
 		return crm.RecordID{}, err
 	case len(page.Items) == 0:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no " + entity + " here has this " + field}
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no " + entity + " on this node has this " + field}
 	case len(page.Items) > 1:
-		return crm.RecordID{}, cli.Usage(name, "more than one %s has this %s; name the id", entity, field)
+		return crm.RecordID{}, cli.Usage(name, "more than one %s has this %s; use the ID instead", entity, field)
 	}
 	return crm.ParseRecordID(page.Items[0].ID)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 func conflictCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "conflict", Short: "Edits that wait for a person: conflicts, parked and rejected"},
+	return cli.Grouped(&cobra.Command{Use: "review", Short: "Manage conflicts and other items that need review"},
 		conflictList(c), conflictShow(c), conflictResolve(c))
 }
 
@@ -27,18 +27,22 @@ func conflictList(c *cli.Env) *cobra.Command {
 	var watch client.Watch
 	var detailed bool
 	limit := 100
-	cmd := &cobra.Command{Use: "list", Short: "List what waits for a person, newest first", Args: cli.Want()}
+	cmd := &cobra.Command{
+		Use: "list", Short: "List review items, newest first", Args: cli.Want(),
+		Example: `  tradepost review list
+  tradepost review list --kind conflict --status all`,
+	}
 	f := cmd.Flags()
-	f.StringVar(&watch.Status, "status", "open", "open, resolved, dismissed or all")
-	f.StringVar(&watch.Kind, "kind", "", "conflict, parked, rejected, duplicate, alert or notice (default: any)")
-	f.StringVar(&watch.Record, "record", "", "id of the record they are about")
-	f.IntVar(&limit, "limit", limit, "items at most")
-	cli.DetailedFlag(cmd, &detailed, "there are any")
+	f.StringVar(&watch.Status, "status", "open", "filter by status: open, resolved, dismissed or all")
+	f.StringVar(&watch.Kind, "kind", "", "filter by kind: conflict, parked, rejected, duplicate, alert or notice")
+	f.StringVar(&watch.Record, "record", "", "filter by record ID")
+	f.IntVar(&limit, "limit", limit, "maximum number of items to show")
+	cli.DetailedFlag(cmd, &detailed, "any items match")
 	cli.Complete(cmd, "status", "open", "resolved", "dismissed", "all")
 	cli.Complete(cmd, "kind", "conflict", "parked", "rejected", "duplicate", "alert", "notice")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if limit < 1 {
-			return cli.Usage("--limit", "%d is not 1 or more", limit)
+			return cli.Usage("--limit", "must be at least 1, got %d", limit)
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -49,7 +53,7 @@ func conflictList(c *cli.Env) *cobra.Command {
 			return err
 		}
 		if more {
-			c.Note("there are more than %d; --limit shows them", limit)
+			c.Note("showing the first %d items; raise --limit to see more", limit)
 		}
 		g := attentionGrid(items)
 		if watch.Status != "open" {
@@ -63,7 +67,7 @@ func conflictList(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// attentionItems reads pages until there are limit items.
+// fetchReviewItems returns up to limit items, and whether there are more.
 func attentionItems(ctx context.Context, cl *client.Client, watch client.Watch, limit int) (items []api.Attention, more bool, err error) {
 	for {
 		watch.Limit = min(limit-len(items), 1000)
@@ -80,7 +84,7 @@ func attentionItems(ctx context.Context, cl *client.Client, watch client.Watch, 
 }
 
 func attentionGrid(items []api.Attention) *cli.Grid {
-	g := cli.Columns("id", "kind", "since", "about", "field", "message")
+	g := cli.Columns("id", "kind", "created", "record", "field", "message")
 	g.Whole = true
 	for _, a := range items {
 		g.Add(a.ID, a.Kind, a.CreatedAt.UTC().Format("2006-01-02 15:04"), strings.TrimSpace(a.Entity+" "+a.Title), a.Field, a.Message)
@@ -88,7 +92,7 @@ func attentionGrid(items []api.Attention) *cli.Grid {
 	return g
 }
 
-// withStatus says beside each item whether it is settled.
+// reviewGridWithStatus is reviewGrid with a status column.
 func withStatus(items []api.Attention) *cli.Grid {
 	g := attentionGrid(items)
 	g.Names = slices.Insert(g.Names, 2, "status")
@@ -99,21 +103,23 @@ func withStatus(items []api.Attention) *cli.Grid {
 }
 
 func conflictShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ID", Short: "Tell what happened, with both values", Args: cli.Want("ID"), ValidArgsFunction: c.Live(openItems), RunE: func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		a, err := api.AttentionItem(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		nodes, err := api.Nodes(cmd.Context())
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.One(a), func(w io.Writer) { tell(w, a, nodes) })
-	}}
+	return &cobra.Command{Use: "show ID", Short: "Show a review item and its conflicting values", Args: cli.Want("ID"), ValidArgsFunction: c.Live(openItems),
+		Example: `  tradepost review show 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			a, err := api.AttentionItem(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			nodes, err := api.Nodes(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.One(a), func(w io.Writer) { tell(w, a, nodes) })
+		}}
 }
 
 func openItems(ctx context.Context, api *client.Client, _ []string) []string {
@@ -128,12 +134,12 @@ func openItems(ctx context.Context, api *client.Client, _ []string) []string {
 	return ids
 }
 
-// tell writes an item in words.
+// writeReviewItem writes the details of a review item.
 func tell(w io.Writer, a api.Attention, nodes []api.NodeText) {
 	say := func(format string, args ...any) { fmt.Fprintln(w, cli.Visible(fmt.Sprintf(format, args...))) }
 	about := strings.TrimSpace(a.Entity + " " + a.Title)
 	say("%s, %s: %s", a.Kind, a.Status, a.Message)
-	say("  about    %s (%s)", about, a.Record)
+	say("  record   %s (%s)", about, a.Record)
 	if a.Field != "" {
 		label := a.Label
 		if label == "" {
@@ -142,11 +148,11 @@ func tell(w io.Writer, a api.Attention, nodes []api.NodeText) {
 		say("  field    %s (%s)", label, a.Field)
 	}
 	if a.Rule != nil {
-		say("  rule     %s, of version %d; the edit was made under version %d", a.Rule.Name, a.Rule.Version, a.Rule.Known)
+		say("  rule     %s (version %d; the edit was made under version %d)", a.Rule.Name, a.Rule.Version, a.Rule.Known)
 	}
-	kept, lost := "stands", "lost"
+	kept, lost := "kept", "lost"
 	if a.Kind == "parked" {
-		lost = "waits"
+		lost = "proposed"
 	}
 	for _, s := range []struct {
 		word string
@@ -157,16 +163,16 @@ func tell(w io.Writer, a api.Attention, nodes []api.NodeText) {
 		}
 	}
 	if len(a.Ops) > 0 {
-		say("  edit     by %s, at %s", words(a.Actor, "somebody"), place(a.Node, nodes))
+		say("  edit     by %s, at %s", words(a.Actor, "unknown user"), place(a.Node, nodes))
 	}
 	for _, op := range a.Ops {
 		say("           %s", opWords(op))
 	}
 	if a.Under != "" {
-		say("  because  %s was rejected", a.Under)
+		say("  cause    depends on %s, which was rejected", a.Under)
 	}
 	if a.Status == "open" {
-		say("  resolve  tradepost conflict resolve %s --take %s", a.ID, strings.Join(a.Takes, "|"))
+		say("  resolve  tradepost review resolve %s --action %s", a.ID, strings.Join(a.Takes, "|"))
 	} else {
 		say("  resolved %s", a.Resolution)
 	}
@@ -179,7 +185,7 @@ func words(s, otherwise string) string {
 	return s
 }
 
-// sideWords says what, who, where and when.
+// formatSide formats one side of a conflict: the value, its author, node and time.
 func sideWords(s crm.Side, nodes []api.NodeText) string {
 	it := api.Item{Fields: map[string]json.RawMessage{"": s.Value}}
 	out := words(it.Text(""), "(empty)")
@@ -195,7 +201,7 @@ func sideWords(s crm.Side, nodes []api.NodeText) string {
 	return out
 }
 
-// place names a node by its site and city.
+// formatNode describes a node by its site, city and number.
 func place(n crm.NodeID, nodes []api.NodeText) string {
 	i := slices.IndexFunc(nodes, func(t api.NodeText) bool { return t.Node == n })
 	if i < 0 {
@@ -225,26 +231,28 @@ func conflictResolve(c *cli.Env) *cobra.Command {
 	var take string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "resolve ID --take WHAT [FIELD=VALUE...]", Short: "Settle an item",
-		Long: `Settle an item of the attention list.
+		Use: "resolve ID --action ACTION [FIELD=VALUE...]", Short: "Resolve a review item",
+		Example: `  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action kept
+  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action apply amount="950 EUR"`,
+		Long: `Resolve a review item with one of these actions:
 
-  lost      set the value that lost or waits
-  kept      leave the value that stands
-  apply     apply the refused edit again, as if made here and now; FIELD=VALUE
-            gives the record what the edit lacked
-  dismiss   close the item without doing anything`,
+  lost      restore the value that lost the conflict, or accept the proposed value
+  kept      keep the current value
+  apply     retry the rejected edit as a new edit on this node; FIELD=VALUE
+            arguments supply values that the edit was missing
+  dismiss   close the item without changing the record`,
 		Args: cli.Want("ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.Live(openItems),
 	}
 	takes := []string{"lost", "kept", "apply", "dismiss"}
-	cmd.Flags().StringVar(&take, "take", "", strings.Join(takes, ", "))
-	cli.Complete(cmd, "take", takes...)
+	cmd.Flags().StringVar(&take, "action", "", "how to resolve the item: "+strings.Join(takes, ", "))
+	cli.Complete(cmd, "action", takes...)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !slices.Contains(takes, take) {
-			return cli.Usage("--take", "say one of %s%s", strings.Join(takes, ", "), query.Suggest(take, takes))
+			return cli.Usage("--action", "must be one of %s%s", strings.Join(takes, ", "), query.Suggest(take, takes))
 		}
 		if len(args) > 1 && take != "apply" {
-			return cli.Usage(args[1], "fields go with --take apply")
+			return cli.Usage(args[1], "FIELD=VALUE arguments require --action apply")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			m, err := settleItem(ctx, c, api, args, take, w)
@@ -258,7 +266,7 @@ func conflictResolve(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// settleItem resolves the item args[0], with the fields that follow it.
+// resolveItem resolves the item args[0]. The remaining arguments are FIELD=VALUE pairs.
 func settleItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, take string, w client.Wait) (client.Mutated, error) {
 	if len(args) == 1 {
 		return api.Resolve(ctx, args[0], take, w)

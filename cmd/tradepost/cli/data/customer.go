@@ -15,20 +15,23 @@ import (
 )
 
 func customerCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "customer", Short: "What there is to know of a customer"}, customerShow(c), customerInvite(c), customerToken(c))
+	return cli.Grouped(&cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access"}, customerShow(c), customerInvite(c), customerToken(c))
 }
 
 func customerInvite(c *cli.Env) *cobra.Command {
 	var end bool
 	cmd := &cobra.Command{
-		Use: "invite CONTACT-ID", Short: "Let a customer use the portal, and send a link to it", Args: cli.Want("CONTACT-ID"),
-		Long: `Let the person of a contact use the portal of this node, where customers see their
-orders, invoices and cases, and send a link by which they get in once, within 3 days.
-If the node sends no mail the link is printed: pass it on, and to nobody else.`,
-		Example: `  tradepost customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab
-  tradepost customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab --end`,
+		Use: "invite CONTACT-ID", Short: "Invite a contact to the customer portal", Args: cli.Want("CONTACT-ID"),
+		Long: `Give a contact access to this node's customer portal, where customers see their orders,
+invoices and cases. The node emails a sign-in link that works once and expires after 3
+days.
+
+If the node has no mail server, the link is printed instead. Share it only with the
+contact.`,
+		Example: `  tradepost record customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab
+  tradepost record customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab --revoke`,
 	}
-	cmd.Flags().BoolVar(&end, "end", false, "let them use it no more; who is signed in is out at once")
+	cmd.Flags().BoolVar(&end, "revoke", false, "revoke portal access and sign the contact out immediately")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -38,7 +41,7 @@ If the node sends no mail the link is printed: pass it on, and to nobody else.`,
 			if _, err := cl.Patch(cmd.Context(), "contact", args[0], "", api.Fields{"portal": false}, 0); err != nil {
 				return err
 			}
-			return cli.PrintDone(c, "ended the use of the portal by", args[0])
+			return cli.PrintDone(c, "revoked portal access for", args[0])
 		}
 		in, err := cl.InviteCustomer(cmd.Context(), args[0])
 		if err != nil {
@@ -52,13 +55,13 @@ If the node sends no mail the link is printed: pass it on, and to nobody else.`,
 func customerToken(c *cli.Env) *cobra.Command {
 	var end bool
 	cmd := &cobra.Command{
-		Use: "token CONTACT-ID", Short: "Print a new token by which a customer sees what is theirs", Args: cli.Want("CONTACT-ID"),
-		Long: `Print a new token by which this node knows the person of a contact; the one
-before ends. Who has it sees what the role customer lets them see: their orders,
-invoices and cases, and not those of others. It is a secret.`,
-		Example: `  tradepost customer token 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Use: "token CONTACT-ID", Short: "Create an API token for a customer contact", Args: cli.Want("CONTACT-ID"),
+		Long: `Create and print an API token for a contact. It replaces the contact's previous token and
+is valid only on this node. The token has the permissions of the customer role: it gives
+access only to that customer's orders, invoices and cases. Keep it secret.`,
+		Example: `  tradepost record customer token 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 	}
-	cmd.Flags().BoolVar(&end, "end", false, "end the token that there is instead")
+	cmd.Flags().BoolVar(&end, "revoke", false, "revoke the current token instead of creating one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -68,7 +71,7 @@ invoices and cases, and not those of others. It is a secret.`,
 			if err := api.EndToken(cmd.Context(), "contact", args[0]); err != nil {
 				return err
 			}
-			return cli.PrintDone(c, "ended the token of", args[0])
+			return cli.PrintDone(c, "revoked the token of", args[0])
 		}
 		t, err := api.GiveToken(cmd.Context(), "contact", args[0])
 		if err != nil {
@@ -82,17 +85,17 @@ invoices and cases, and not those of others. It is a secret.`,
 func customerShow(c *cli.Env) *cobra.Command {
 	limit := 5
 	cmd := &cobra.Command{
-		Use: "show ID|NAME...", Short: "Show an account or a person: orders, invoices, cases and what happened last", Args: cli.Want("ID|NAME..."),
-		Long: `Show what somebody needs who has a customer on the phone: addresses, people, open
-opportunities, orders and whether they are late, invoices and what is left to pay,
-cases, feedback, and what happened last. A name may be begun only, as in search.`,
-		Example: `  tradepost customer show costa
-  tradepost customer show 01890f3e-7c5a-7d2b-8e4f-0123456789ab --limit 20`,
+		Use: "show ID|NAME...", Short: "Show an overview of an account or contact", Args: cli.Want("ID|NAME..."),
+		Long: `Show an overview of a customer: addresses, contacts, open opportunities, orders and
+delays, invoices and balances, cases, feedback and recent activity. As in "tradepost
+search", the beginning of a name is enough.`,
+		Example: `  tradepost record customer show costa
+  tradepost record customer show 01890f3e-7c5a-7d2b-8e4f-0123456789ab --limit 20`,
 	}
-	cmd.Flags().IntVar(&limit, "limit", limit, "lines of each list at most, up to 100")
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of rows per section, at most 100")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 1 || limit > 100 {
-			return cli.Usage("--limit", "%d is not from 1 to 100", limit)
+			return cli.Usage("--limit", "must be between 1 and 100, got %d", limit)
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -107,7 +110,7 @@ cases, feedback, and what happened last. A name may be begun only, as in search.
 	return cmd
 }
 
-// customer finds the account or contact that the text means.
+// findCustomer returns the overview of the account or contact whose ID or name matches text.
 func customer(ctx context.Context, c *cli.Env, cl *client.Client, text string, limit int) (api.Overview, error) {
 	if _, err := crm.ParseRecordID(text); err == nil {
 		o, _, err := cl.Overview(ctx, "account", text, limit)
@@ -125,7 +128,7 @@ func customer(ctx context.Context, c *cli.Env, cl *client.Client, text string, l
 	}
 	switch len(hits) {
 	case 0:
-		return api.Overview{}, &crm.Error{Code: crm.CodeNotFound, Item: text, Message: "no account and no contact here has these words"}
+		return api.Overview{}, &crm.Error{Code: crm.CodeNotFound, Item: text, Message: "no account or contact on this node matches"}
 	case 1:
 		o, _, err := cl.Overview(ctx, hits[0].Entity, hits[0].ID, limit)
 		return o, err
@@ -135,10 +138,11 @@ func customer(ctx context.Context, c *cli.Env, cl *client.Client, text string, l
 		g.Add(h.Entity, h.ID, h.Title)
 	}
 	g.Render(c.Stderr)
-	return api.Overview{}, cli.Usage(text, "%d customers may be meant; say more of the name, or the id", len(hits))
+	return api.Overview{}, cli.Usage(text, "%d customers match; use a longer name or the ID", len(hits))
 }
 
-// titled returns the hits that are called just so, the accounts alone if there are some.
+// exactMatches returns the hits whose title equals text, ignoring case and accents. Accounts take
+// precedence over contacts.
 func titled(hits []api.Hit, text string) []api.Hit {
 	var accounts, contacts []api.Hit
 	for _, h := range hits {
@@ -156,7 +160,7 @@ func titled(hits []api.Hit, text string) []api.Hit {
 	return contacts
 }
 
-// moneyOf writes an amount for people.
+// formatMoney formats an amount for display.
 func moneyOf(m api.Money) string {
 	if text, ok := cli.MoneyText([]byte(fmt.Sprintf(`{"amount":%q,"currency":%q}`, m.Amount, m.Currency))); ok {
 		return text

@@ -11,8 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// A customerSheet is an overview as people read it: who it is, and then a list after the
-// other, each only if there is something on it.
+// A customerSheet renders a customer overview as text: a summary, then each section that is not empty.
 type customerSheet struct{ api.Overview }
 
 func (s customerSheet) write(w io.Writer) {
@@ -27,27 +26,27 @@ func (s customerSheet) write(w io.Writer) {
 		}
 	}
 	if s.Account != nil {
-		line("works at", s.Account.Text("name"))
+		line("account", s.Account.Text("name"))
 	}
-	for _, f := range []struct{ label, field string }{{"phone", "phone"}, {"mobile", "mobile_phone"}, {"email", "email"}, {"bills to", "billing_address"}, {"ships to", "shipping_address"}, {"address", "mailing_address"}} {
+	for _, f := range []struct{ label, field string }{{"phone", "phone"}, {"mobile", "mobile_phone"}, {"email", "email"}, {"bill to", "billing_address"}, {"ship to", "shipping_address"}, {"address", "mailing_address"}} {
 		line(f.label, s.Record.Text(f.field))
 	}
 	for _, o := range s.Balance {
-		line("has to pay", owedText(o))
+		line("balance", owedText(o))
 	}
 	switch {
 	case s.InAll != nil:
-		line("in all", owedText(*s.InAll)+", at exchange rates of "+s.RatesSince)
+		line("total due", owedText(*s.InAll)+", at the exchange rates of "+s.RatesSince)
 	case len(s.Unrated) > 0:
-		line("in all", "not known: there is no exchange rate of "+strings.Join(s.Unrated, " and "))
+		line("total due", "unknown: no exchange rate for "+strings.Join(s.Unrated, " and "))
 	}
 	s.orders(w)
-	sheetList(w, "invoices", s.Invoices, shows{{"number", shown("number")}, {"date", shown("invoice_date")}, {"due", shown("due_date")}, {"status", shown("status")}, {"total", cli.MoneyField("total")}, {"left", cli.MoneyField("balance")}})
-	sheetList(w, "cases", s.Cases, shows{{"number", shown("number")}, {"since", minute("created_at")}, {"status", shown("status")}, {"priority", shown("priority")}, {"subject", shown("subject")}})
-	sheetList(w, "open opportunities", s.Opportunities, shows{{"name", shown("name")}, {"stage", shown("stage")}, {"chance %", shown("probability")}, {"amount", cli.MoneyField("amount")}, {"closes", shown("close_date")}, {"next step", shown("next_step")}})
-	sheetList(w, "people", s.People, shows{{"name", personOf}, {"title", shown("title")}, {"phone", shown("phone")}, {"mobile", shown("mobile_phone")}, {"email", shown("email")}})
-	sheetList(w, "feedback", s.Feedback, shows{{"when", minute("given_at")}, {"kind", shown("kind")}, {"score", shown("score")}, {"means", shown("standing")}, {"comment", shown("comment")}})
-	sheetList(w, "what happened", s.Activities, shows{{"when", minute("at")}, {"kind", shown("kind")}, {"with", shown("contact")}, {"by", shown("owner")}, {"subject", shown("subject")}})
+	sheetList(w, "invoices", s.Invoices, shows{{"number", shown("number")}, {"date", shown("invoice_date")}, {"due", shown("due_date")}, {"status", shown("status")}, {"total", cli.MoneyField("total")}, {"balance", cli.MoneyField("balance")}})
+	sheetList(w, "cases", s.Cases, shows{{"number", shown("number")}, {"created", minute("created_at")}, {"status", shown("status")}, {"priority", shown("priority")}, {"subject", shown("subject")}})
+	sheetList(w, "open opportunities", s.Opportunities, shows{{"name", shown("name")}, {"stage", shown("stage")}, {"probability %", shown("probability")}, {"amount", cli.MoneyField("amount")}, {"close date", shown("close_date")}, {"next step", shown("next_step")}})
+	sheetList(w, "contacts", s.People, shows{{"name", personOf}, {"title", shown("title")}, {"phone", shown("phone")}, {"mobile", shown("mobile_phone")}, {"email", shown("email")}})
+	sheetList(w, "feedback", s.Feedback, shows{{"time", minute("given_at")}, {"kind", shown("kind")}, {"score", shown("score")}, {"sentiment", shown("standing")}, {"comment", shown("comment")}})
+	sheetList(w, "recent activity", s.Activities, shows{{"time", minute("at")}, {"kind", shown("kind")}, {"contact", shown("contact")}, {"owner", shown("owner")}, {"subject", shown("subject")}})
 }
 
 func owedText(o api.Owed) string {
@@ -62,7 +61,7 @@ func (s customerSheet) orders(w io.Writer) {
 	if len(s.Orders.Items) == 0 {
 		return
 	}
-	g := cli.Columns("number", "ordered", "wanted", "shipped", "late", "status", "total", "items")
+	g := cli.Columns("number", "ordered", "required", "shipped", "late", "status", "total", "items")
 	for _, o := range s.Orders.Items {
 		late := ""
 		if o.DaysLate > 0 {
@@ -75,8 +74,8 @@ func (s customerSheet) orders(w io.Writer) {
 	g.Render(w)
 }
 
-// itemsOf says what was ordered, and how far it is where that is neither nothing nor all:
-// "4 × Tuna net (1 shipped), 1 × Case".
+// formatOrderLines summarizes order lines, with the quantities of those that are partly shipped or
+// invoiced: "4 × Tuna net (1 shipped), 1 × Case".
 func itemsOf(lines []api.Item) string {
 	var out []string
 	for _, l := range lines {
@@ -95,7 +94,7 @@ func itemsOf(lines []api.Item) string {
 	return strings.Join(out, ", ")
 }
 
-// shows are the columns of a list.
+// sheetColumns defines the columns of a section.
 type shows []struct {
 	name string
 	of   func(*api.Item) string
@@ -120,7 +119,7 @@ func sheetList(w io.Writer, title string, list api.Section[api.Item], what shows
 	g.Render(w)
 }
 
-// head begins a list and says how much of it is not shown.
+// writeHeading writes a section's title and the number of omitted rows.
 func head(w io.Writer, title string, more int) {
 	fmt.Fprintf(w, "\n%s", title)
 	if more > 0 {
@@ -133,7 +132,7 @@ func shown(field string) func(*api.Item) string {
 	return func(it *api.Item) string { return it.Text(field) }
 }
 
-// minute shortens an instant: 2026-11-21 12:00, in UTC.
+// timeField formats a timestamp field to the minute, in UTC: 2026-11-21 12:00.
 func minute(field string) func(*api.Item) string {
 	return func(it *api.Item) string {
 		t, err := time.Parse(time.RFC3339, it.Text(field))

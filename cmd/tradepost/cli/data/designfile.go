@@ -19,12 +19,12 @@ import (
 func entityApply(c *cli.Env) *cobra.Command {
 	var dry bool
 	cmd := &cobra.Command{
-		Use: "apply FILE", Short: "Make entities and fields what a file says", Args: cli.Want("FILE"),
-		Long: `Make entities and fields what a YAML or JSON file says, - for standard input. What
-the file does not name stays as it is, so applying it again changes nothing.
-tradepost entity export writes such a file.`,
-		Example: `  tradepost entity apply machines.yaml --dry-run
-  tradepost entity apply machines.yaml`,
+		Use: "apply FILE", Short: "Apply entity and field definitions from a file", Args: cli.Want("FILE"),
+		Long: `Create or update entities and fields from a YAML or JSON file. Pass - to read standard
+input. Anything that the file does not mention is left unchanged, and applying the same
+file again has no effect. "tradepost schema entity export" writes this format.`,
+		Example: `  tradepost schema entity apply machines.yaml --dry-run
+  tradepost schema entity apply machines.yaml`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return []string{"yaml", "yml", "json"}, cobra.ShellCompDirectiveFilterFileExt
 		},
@@ -40,7 +40,7 @@ tradepost entity export writes such a file.`,
 	return cmd
 }
 
-// readDesign reads a design from YAML, of which JSON is a part.
+// readSchemaSpec reads a schema spec in YAML or JSON.
 func readDesign(c *cli.Env, name string) (schemadiff.Design, error) {
 	var d schemadiff.Design
 	b, err := cli.Input(c, name, api.MaxBody)
@@ -49,10 +49,10 @@ func readDesign(c *cli.Env, name string) (schemadiff.Design, error) {
 	}
 	var tree map[string]any
 	if err := yaml.Unmarshal(b, &tree); err != nil {
-		return d, cli.Usage(name, "not YAML or JSON: %v", err)
+		return d, cli.Usage(name, "invalid YAML or JSON: %v", err)
 	}
 	if len(tree) != 1 || tree["entities"] == nil {
-		return d, cli.Usage(name, "want entities: and a list below it, as tradepost entity export writes it")
+		return d, cli.Usage(name, "expected a single top-level key, entities, with a list; see `tradepost schema entity export` for the format")
 	}
 	text, err := json.Marshal(tree)
 	if err != nil {
@@ -63,7 +63,7 @@ func readDesign(c *cli.Env, name string) (schemadiff.Design, error) {
 		return d, e
 	}
 	if err != nil {
-		return d, cli.Usage(name, "entities: want a list")
+		return d, cli.Usage(name, "entities must be a list")
 	}
 	return d, nil
 }
@@ -71,13 +71,13 @@ func readDesign(c *cli.Env, name string) (schemadiff.Design, error) {
 func entityExport(c *cli.Env) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "export [ENTITY...]", Short: "Write your own entities and fields as a file for entity apply", Args: cli.Want("[ENTITY...]"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Write, as YAML, what this cluster has beside the entities that come with tradepost:
-your own, and what you have added to the others or changed of them. Another cluster
-gets it with tradepost entity apply.`,
-		Example: `  tradepost entity export > ours.yaml`,
+		Use: "export [ENTITY...]", Short: "Export custom entities and fields as YAML", Args: cli.Want("[ENTITY...]"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `Write this cluster's schema customizations as YAML: custom entities, and additions and
+changes to built-in entities. Use "tradepost schema entity apply" to apply the file to
+another cluster.`,
+		Example: `  tradepost schema entity export > schema.yaml`,
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "write also what comes with tradepost")
+	cmd.Flags().BoolVar(&all, "all", false, "include built-in entities and fields")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -102,7 +102,7 @@ gets it with tradepost entity apply.`,
 	return cmd
 }
 
-// only keeps the entities named.
+// selectEntities returns a spec with only the named entities.
 func only(schema *crm.Schema, d schemadiff.Design, names []string) (schemadiff.Design, error) {
 	out := schemadiff.Design{Entities: []schemadiff.Entity{}}
 	for _, name := range names {
@@ -124,7 +124,7 @@ func writeDesign(w io.Writer, d schemadiff.Design) {
 		b, err = cli.ToYAML(b)
 	}
 	if err != nil {
-		panic("a design does not encode: " + err.Error())
+		panic("encode schema spec: " + err.Error())
 	}
 	fmt.Fprintf(w, "%s", b)
 }

@@ -16,18 +16,20 @@ import (
 )
 
 func duplicateCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "duplicate", Short: "Customers that were entered twice"}, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
+	return cli.Grouped(&cobra.Command{Use: "duplicate", Short: "Manage duplicate accounts, contacts and leads"}, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
 }
 
 func duplicateList(c *cli.Env) *cobra.Command {
 	limit, detailed := query.DefaultLimit, false
-	cmd := &cobra.Command{Use: "list ENTITY", Short: "Compare all accounts, contacts or leads, and list who may be the same, the likeliest first",
+	cmd := &cobra.Command{Use: "list ENTITY", Short: "List possible duplicates, most likely first",
+		Example: `  tradepost duplicate list account
+  tradepost duplicate list contact --limit 20`,
 		Args: cli.Want("ENTITY"), ValidArgs: dedupe.Entities}
-	cmd.Flags().IntVar(&limit, "limit", limit, "pairs at most")
-	cli.DetailedFlag(cmd, &detailed, "there are any")
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of pairs to show")
+	cli.DetailedFlag(cmd, &detailed, "there are possible duplicates")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 1 || limit > query.MaxLimit {
-			return cli.Usage("--limit", "%d is not 1 to %d", limit, query.MaxLimit)
+			return cli.Usage("--limit", "must be between 1 and %[2]d, got %[1]d", limit, query.MaxLimit)
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -38,9 +40,9 @@ func duplicateList(c *cli.Env) *cobra.Command {
 			return err
 		}
 		if found.Count > len(found.Items) {
-			c.Note("there are %d; --limit shows more", found.Count)
+			c.Note("found %d pairs; raise --limit to see more", found.Count)
 		}
-		g := cli.Columns("score", "record", "id", "may be", "with id", "because")
+		g := cli.Columns("score", "record", "id", "match", "match id", "reasons")
 		g.Whole = true
 		for _, d := range found.Items {
 			if len(d.Records) == 2 {
@@ -60,14 +62,14 @@ func duplicateMerge(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use: "merge ENTITY ID INTO", Short: "Merge a record into another", Args: cli.Want("ENTITY", "ID", "INTO"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Merge the record ID into the record INTO, which stays. What INTO lacks it gets
-from the other, and all that led to the other leads to it, also what others enter
-under the old id. Where the two differ INTO is right, but for the fields of --take.
+		Long: `Merge record ID into record INTO, which is kept. Empty fields of INTO are filled from ID.
+Where both have a value, INTO wins, except for the fields in --take. All links to ID then
+point to INTO, including links that other users create later.
 
-tradepost duplicate undo parts them again.`,
+Use "tradepost duplicate undo" to reverse a merge.`,
 		Example: `  tradepost duplicate merge account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab --take phone,email`,
 	}
-	cmd.Flags().StringSliceVar(&take, "take", nil, "fields whose value the record that stays takes from the other")
+	cmd.Flags().StringSliceVar(&take, "take", nil, "fields to take from the merged record instead of the one that is kept")
 	c.CompleteFlag(cmd, "take", cli.FieldList)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -81,9 +83,9 @@ tradepost duplicate undo parts them again.`,
 func duplicateDismiss(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "dismiss ENTITY ID OTHER", Short: "Say that two records are not the same, so that they are not listed again", Args: cli.Want("ENTITY", "ID", "OTHER"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Say that two records which look alike are not the same. No branch lists them as
-duplicates any more, until the distinction that this makes is deleted.`,
+		Use: "dismiss ENTITY ID OTHER", Short: "Mark two records as not duplicates", Args: cli.Want("ENTITY", "ID", "OTHER"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `Mark two similar records as not duplicates. No node lists the pair again unless you delete
+the dismissal record that this command creates.`,
 		Example: `  tradepost duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
@@ -98,9 +100,10 @@ duplicates any more, until the distinction that this makes is deleted.`,
 func duplicateUndo(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "undo ENTITY ID", Short: "Part a record that was merged from the one that stayed", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Part a record that was merged from the one that stayed. It comes back as it was,
-with what belonged to it. What anybody has changed since the merge stays so.`,
+		Use: "undo ENTITY ID", Short: "Undo a merge", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost duplicate undo account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Long: `Undo a merge. The merged record is restored with its original values and related records.
+Changes made since the merge are kept.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.Restore(ctx, args[0], args[1], w)
@@ -111,8 +114,9 @@ with what belonged to it. What anybody has changed since the merge stays so.`,
 	return cmd
 }
 
-// warnOfDuplicates tells whom a record that was just made may repeat. A node that cannot
-// say has not been asked for it.
+// warnOfDuplicates looks for duplicates of a record that is about to be created, and returns a function
+// that prints a warning after the creation. It ignores lookup errors, because the user did not ask for the
+// lookup.
 func warnOfDuplicates(ctx context.Context, c *cli.Env, cl *client.Client, entity string, fields api.Fields) func(made client.Edited) {
 	if !slices.Contains(dedupe.Entities, entity) {
 		return func(client.Edited) {}
@@ -123,6 +127,6 @@ func warnOfDuplicates(ctx context.Context, c *cli.Env, cl *client.Client, entity
 			return
 		}
 		old := found.Items[0].Records[0]
-		c.Note("it may be there already: %s (%s). If it is: tradepost duplicate merge %s %s %s", old.Title, strings.Join(found.Items[0].Reasons, ", "), entity, made.Item.ID, old.ID)
+		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost duplicate merge %s %s %s", old.Title, strings.Join(found.Items[0].Reasons, ", "), entity, made.Item.ID, old.ID)
 	}
 }

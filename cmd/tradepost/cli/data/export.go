@@ -10,50 +10,47 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// formatLines is the format of an export with -o json.
+// formatJSONLines is the export format for -o json.
 const formatLines = "jsonl"
 
 func exportCommand(c *cli.Env) *cobra.Command {
 	var x client.Export
 	var safe bool
 	cmd := &cobra.Command{
-		Use: "export ENTITY", Short: "Write records as CSV, a workbook, vCards, a calendar or JSON lines", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Write records to standard output as CSV, or with -o json as one JSON object a
-line. The header has the names of the fields, so that tradepost import takes the
-file back: records are found again by external_id, or by id with --fields id,…
-and import --key id.
+		Use: "export ENTITY", Short: "Export records as CSV, XLSX, vCard, iCalendar or JSON Lines", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `Write records to standard output as CSV, or as JSON Lines with -o json. The CSV header
+contains field names, so "tradepost import" can read the file. It matches records by
+external_id, or by ID if you export with --fields id,... and import with --key id.
 
-A spreadsheet takes a cell that begins with = + - @ for a formula. Unless --raw,
-such texts get a ' in front, which import takes away. --format xlsx writes a
-workbook, in which texts stay texts, and numbers and dates can be reckoned with.
+Spreadsheets treat a cell that starts with =, +, - or @ as a formula. Unless you pass
+--raw, such text is prefixed with an apostrophe, which import removes. --format xlsx
+writes an Excel workbook with typed text, number and date cells.
 
---format vcard writes contacts or accounts for address books (vcard3 for those
-that know no vCard 4.0), --format ical activities for calendars. Importing such a
-file where it came from changes nothing.`,
+--format vcard exports contacts or accounts as vCard 4.0; use vcard3 for older address
+books. --format ical exports activities as iCalendar. Importing such a file into the same
+cluster changes nothing.`,
 		Example: `  tradepost export account >accounts.csv
-  tradepost export order --filter 'order_date >= date("2026-01-01")' --fields id,number,account,total >orders.csv
-  tradepost export invoice --format xlsx >invoices.xlsx
-  tradepost export contact --format vcard >people.vcf
-  tradepost export activity --format ical --filter 'kind == "meeting"' >meetings.ics`,
+  tradepost export order --filter 'order_date >= date("2026-01-01")' --format xlsx >orders.xlsx
+  tradepost export contact --format vcard >contacts.vcf`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&x.Filter, "filter", "", "which records")
-	f.StringVar(&x.Sort, "sort", "", "fields to sort by, a minus before those that descend")
-	f.StringSliceVar(&x.Fields, "fields", nil, "fields to write (default: all that an import may write)")
-	f.BoolVar(&safe, "safe", false, "guard texts that a spreadsheet would take for formulas (the default)")
-	f.BoolVar(&x.Raw, "raw", false, "write texts as they are")
-	f.StringVar(&x.Format, "format", "csv", "csv, xlsx, jsonl, vcard, vcard3 or ical")
-	f.StringVar(&x.Zone, "zone", "", "time zone whose days a calendar shows as whole days, such as Europe/Oslo (default: that of this computer)")
-	f.StringVar(&x.Reason, "reveal", "", "write sealed fields too, for this reason, which is kept with your name")
+	f.StringVar(&x.Filter, "filter", "", "filter expression")
+	f.StringVar(&x.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
+	f.StringSliceVar(&x.Fields, "fields", nil, "fields to export (default: all importable fields)")
+	f.BoolVar(&safe, "safe", false, "escape text that spreadsheets would treat as a formula (the default)")
+	f.BoolVar(&x.Raw, "raw", false, "do not escape text that looks like a formula")
+	f.StringVar(&x.Format, "format", "csv", "file format: csv, xlsx, jsonl, vcard, vcard3 or ical")
+	f.StringVar(&x.Zone, "zone", "", "time zone for all-day calendar events, such as Europe/Oslo (default: local time zone)")
+	f.StringVar(&x.Reason, "reveal", "", "include encrypted fields, and record this reason in the audit log")
 	cmd.MarkFlagsMutuallyExclusive("safe", "raw")
 	cli.Complete(cmd, "format", "csv", "xlsx", formatLines, "vcard", "vcard3", "ical")
 	c.CompleteFlag(cmd, "fields", cli.FieldList)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case c.Form == cli.FormYAML:
-			return cli.Usage("--output", "an export is CSV, or with -o json JSON lines")
+			return cli.Usage("--output", "YAML export is not supported; use --format, or -o json for JSON Lines")
 		case c.Form == cli.FormJSON && cmd.Flags().Changed("format") && x.Format != formatLines:
-			return cli.Usage("--format", "-o json writes JSON lines; leave one of the two out")
+			return cli.Usage("--format", "conflicts with -o json, which writes JSON Lines; omit one of them")
 		case c.Form == cli.FormJSON:
 			x.Format = formatLines
 		}
@@ -71,7 +68,7 @@ file where it came from changes nothing.`,
 	return cmd
 }
 
-// zone returns the name of this computer's time zone, "" if it has none that others know.
+// localZone returns the IANA name of the local time zone, or "" if it is unknown.
 func zone(c *cli.Env) string {
 	if zone := c.Now().Location().String(); zone != "Local" {
 		return zone

@@ -15,7 +15,8 @@ import (
 )
 
 func fieldCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "field", Short: "The fields of an entity", Long: `The fields of an entity; tradepost entity show lists them. Only a master changes them.`},
+	return cli.Grouped(&cobra.Command{Use: "field", Short: "Manage the fields of an entity", Long: `Manage the fields of an entity. Use "tradepost schema entity show" to list them. Fields
+can be changed only on a master.`},
 		fieldAdd(c), fieldEdit(c), fieldRetire(c))
 }
 
@@ -23,12 +24,12 @@ func fieldAdd(c *cli.Env) *cobra.Command {
 	var dry bool
 	cmd := &cobra.Command{
 		Use: "add ENTITY FIELD", Short: "Add a field to an entity", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Example: `  tradepost field add contact birthday --kind date
-  tradepost field add machine status --option running --option scrapped="Thrown away" --move running:scrapped --default running
-  tradepost field add machine number --series MAC`,
+		Example: `  tradepost schema field add contact birthday --kind date
+  tradepost schema field add machine status --option running --option scrapped="Written off" --move running:scrapped --default running
+  tradepost schema field add machine number --series MAC`,
 	}
-	cmd.Flags().String("kind", "", "kind of its values: "+strings.Join(schemadiff.Kinds(), ", ")+" (default text, or what follows from other flags)")
-	cmd.Flags().String("target", "", "entity that a link leads to")
+	cmd.Flags().String("kind", "", "value type: "+strings.Join(schemadiff.Kinds(), ", ")+" (default: text, or inferred from other flags)")
+	cmd.Flags().String("target", "", "entity that a link field points to")
 	cli.Complete(cmd, "kind", schemadiff.Kinds()...)
 	fieldFlags(cmd, &dry)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -43,22 +44,22 @@ func oneField(args []string, want schemadiff.Members) schemadiff.Design {
 
 func fieldFlags(cmd *cobra.Command, dry *bool) {
 	f := cmd.Flags()
-	f.String("label", "", "what people call it (default: its name)")
-	f.Bool("required", false, "demand a value")
-	f.Bool("unique", false, "take each value once")
-	f.Bool("indexed", false, "make filters and sorting by it fast")
-	f.Bool("search", false, "have the search box find records by it")
-	f.String("default", "", "value of a new record that names none")
-	f.StringArray("option", nil, "an option of a choice, as value or value=Label; all of them, in order")
-	f.StringArray("move", nil, "an allowed move between options, as from:to; all of them")
-	f.String("series", "", "number new records in this series of each site: MAC makes MAC-LISBON-000001")
-	f.Uint8("scale", 0, "digits after the point that a decimal shows")
-	f.Bool("money", false, "let a decimal carry a currency")
-	f.Int("max", 0, "longest text in bytes")
-	f.String("policy", "", "when two people change it at once: latest, set, counter, transition or review")
-	f.Bool("immutable", false, "let only the creation of a record set it")
-	f.Bool("read-only", false, "let nobody set it")
-	f.StringArray("alias", nil, "another header by which an import knows it; all of them")
+	f.String("label", "", "display name (default: the field name)")
+	f.Bool("required", false, "require a value")
+	f.Bool("unique", false, "require values to be unique")
+	f.Bool("indexed", false, "index the field for fast filtering and sorting")
+	f.Bool("search", false, "include the field in search")
+	f.String("default", "", "default value for new records")
+	f.StringArray("option", nil, "choice option, as value or value=Label (repeatable; replaces all options, in order)")
+	f.StringArray("move", nil, "allowed transition between options, as from:to (repeatable; replaces all transitions)")
+	f.String("series", "", "prefix for automatic numbering per site: MAC gives MAC-LISBON-000001")
+	f.Uint8("scale", 0, "number of decimal places to display")
+	f.Bool("money", false, "store a currency with the decimal value")
+	f.Int("max", 0, "maximum text length in bytes")
+	f.String("policy", "", "merge policy for concurrent edits: latest, set, counter, transition or review")
+	f.Bool("immutable", false, "allow setting the field only when a record is created")
+	f.Bool("read-only", false, "make the field read-only")
+	f.StringArray("alias", nil, "alternative column name for imports (repeatable; replaces all aliases)")
 	cli.Complete(cmd, "policy", "latest", "set", "counter", "transition", "review")
 	dryFlag(cmd, dry)
 }
@@ -67,16 +68,16 @@ func fieldEdit(c *cli.Env) *cobra.Command {
 	var dry bool
 	var add, remove []string
 	cmd := &cobra.Command{
-		Use: "edit ENTITY FIELD", Short: "Change a field", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityFields),
-		Long: `Change a field. Its kind stays: its records hold such values. Of an option that is
-removed the records that have it keep it, and nobody can choose it any more.`,
-		Example: `  tradepost field edit contact birthday --label "Date of birth"
-  tradepost field edit machine status --add-option sold --move running:sold --move running:scrapped
-  tradepost field edit lead status --remove-option nurturing`,
+		Use: "edit ENTITY FIELD", Short: "Edit a field", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityFields),
+		Long: `Edit a field. Its kind cannot be changed, because existing records hold values of that
+kind. If you remove an option, existing records keep it, but it can no longer be selected.`,
+		Example: `  tradepost schema field edit contact birthday --label "Date of birth"
+  tradepost schema field edit machine status --add-option sold --move running:sold --move running:scrapped
+  tradepost schema field edit lead status --remove-option nurturing`,
 	}
 	fieldFlags(cmd, &dry)
-	cmd.Flags().StringArrayVar(&add, "add-option", nil, "add an option to those there are, as value or value=Label")
-	cmd.Flags().StringArrayVar(&remove, "remove-option", nil, "remove an option, and the moves from and to it")
+	cmd.Flags().StringArrayVar(&add, "add-option", nil, "add a choice option, as value or value=Label (repeatable)")
+	cmd.Flags().StringArrayVar(&remove, "remove-option", nil, "remove a choice option and its transitions (repeatable)")
 	cmd.MarkFlagsMutuallyExclusive("option", "add-option")
 	cmd.MarkFlagsMutuallyExclusive("option", "remove-option")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -91,7 +92,7 @@ removed the records that have it keep it, and nobody can choose it any more.`,
 	return cmd
 }
 
-// reoption lays down the options of f with some more and some less.
+// editOptions stores in want the options of f, after adding and removing the given ones.
 func reoption(f *crm.Field, add, remove []string, want schemadiff.Members) error {
 	options, moves := slices.Clone(f.Options), slices.Clone(f.Moves)
 	for _, value := range remove {
@@ -122,22 +123,24 @@ func optionOf(text string) crm.Option {
 func fieldRetire(c *cli.Env) *cobra.Command {
 	var dry, undo bool
 	cmd := &cobra.Command{
-		Use: "retire ENTITY FIELD", Short: "Take a field out of use; its values are kept", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityFields),
+		Use: "retire ENTITY FIELD", Short: "Retire a field but keep its values", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityFields),
+		Example: `  tradepost schema field retire contact birthday
+  tradepost schema field retire contact birthday --undo`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			want := schemadiff.Members{}
 			want.Set("retired", !undo)
 			return design(c, cmd, oneField(args, want), dry, func(s *crm.Schema) error { return known(s, args[0], args[1]) })
 		},
 	}
-	cmd.Flags().BoolVar(&undo, "undo", false, "bring it back, with its values")
+	cmd.Flags().BoolVar(&undo, "undo", false, "reactivate a retired field with its values")
 	dryFlag(cmd, &dry)
 	return cmd
 }
 
-// memberOf are the flags whose member of a definition has another name.
+// flagMembers maps flag names to the members of a definition, where the names differ.
 var memberOf = map[string]string{"option": "options", "move": "moves", "alias": "aliases", "read-only": "read_only"}
 
-// given returns the members of a definition that flags of the command set.
+// membersFromFlags returns the members of a definition that the command's flags set.
 func given(cmd *cobra.Command) schemadiff.Members {
 	out := schemadiff.Members{}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -172,7 +175,7 @@ func given(cmd *cobra.Command) schemadiff.Members {
 		case "bool":
 			out.Set(name, text == "true")
 		case "int", "uint8":
-			n, _ := strconv.Atoi(text) // pflag has read it
+			n, _ := strconv.Atoi(text) // already validated by pflag
 			out.Set(name, n)
 		case "string":
 			out.Set(name, text)
@@ -183,7 +186,7 @@ func given(cmd *cobra.Command) schemadiff.Members {
 	return out
 }
 
-// unused refuses to add what is there.
+// checkNameFree returns an error if the entity, or the field if not empty, already exists.
 func unused(s *crm.Schema, entity, field string) error {
 	e := s.Entity(entity)
 	if field != "" && e == nil {
@@ -197,12 +200,12 @@ func unused(s *crm.Schema, entity, field string) error {
 		item, retired = entity+"."+field, e.Field(field).Retired
 	}
 	if retired {
-		return &crm.Error{Code: crm.CodeExists, Item: item, Message: "the name is that of one that is retired; bring it back with retire --undo, or choose another name"}
+		return &crm.Error{Code: crm.CodeExists, Item: item, Message: "the name belongs to a retired entity or field; reactivate it with `retire --undo`, or choose another name"}
 	}
-	return &crm.Error{Code: crm.CodeExists, Item: item, Message: "it is there already; change it with edit, or choose another name"}
+	return &crm.Error{Code: crm.CodeExists, Item: item, Message: "already exists; change it with `edit`, or choose another name"}
 }
 
-// known demands that an entity, and unless it is empty a field of it, is there.
+// checkExists returns an error unless the entity exists, and the field too if it is not empty.
 func known(s *crm.Schema, entity, field string) error {
 	e := s.Entity(entity)
 	if e == nil {

@@ -13,16 +13,19 @@ import (
 
 func fileCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "file", Short: "Files that are attached to records",
-		Long: `Attach files to records of any entity. Whoever sees a record sees its files, at every
-branch that holds it, also while the line is down. To delete one and to get it back, use
-tradepost record delete file FILE and tradepost record restore file FILE.`,
+		Use: "file", Short: "Manage files attached to records",
+		Long: `Manage files attached to records of any entity. Anyone who can read a record can read its
+files, at every branch that holds the record, even offline.
+
+To delete or restore a file, run "tradepost record delete file FILE" or "tradepost record
+restore file FILE".`,
 	}, fileAdd(c), fileList(c), fileGet(c))
 }
 
 func fileAdd(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "add ENTITY ID PATH...", Short: "Attach files to a record; after a break it goes on where it was", Args: cobra.MinimumNArgs(3), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "add ENTITY ID PATH...", Short: "Attach files to a record", Args: cobra.MinimumNArgs(3), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long:    `Attach files to a record. An interrupted upload resumes where it stopped.`,
 		Example: "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, err := c.Client()
@@ -59,7 +62,8 @@ func attach(ctx context.Context, c *cli.Env, cl *client.Client, entity, id, path
 
 func fileList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list ENTITY ID", Short: "List the files of a record, the last one first", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "list ENTITY ID", Short: "List the files of a record, newest first", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost file list order 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -69,7 +73,7 @@ func fileList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("id", "name", "type", "bytes", "attached", "by")
+			g := cli.Columns("id", "name", "type", "bytes", "attached", "attached by")
 			for _, f := range files {
 				g.Add(f.ID, f.Name, f.Type, f.Size, f.AttachedAt.Local().Format("2006-01-02 15:04"), f.AttachedBy)
 			}
@@ -80,7 +84,7 @@ func fileList(c *cli.Env) *cobra.Command {
 
 func fileGet(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "get FILE", Short: "Write a file to the standard output", Args: cli.Want("FILE"),
+		Use: "get FILE", Short: "Download a file to standard output", Args: cli.Want("FILE"),
 		Example: "  tradepost file get 01890f3e-7c5a-7d2b-8e4f-0123456789ab >contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()

@@ -14,53 +14,58 @@ import (
 )
 
 func quoteCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "quote", Short: "Quotes, and what becomes of them"}, createFollowUp(c, followUp{
-		verb: "order", from: "quote", made: "order", short: "Make an order of a quote that the customer has accepted",
-		long: `Make an order of a quote that the customer has accepted: with customer, addresses,
-lines, prices, discounts and taxes. The quote is closed as accepted. The fields are
-the order's. If another branch does the same meanwhile there is one order still.`,
-		example: `  tradepost quote order QUO-LISBON-000042
-  tradepost quote order QUO-LISBON-000042 required_date=2026-12-01 purchase_order=4711`,
+	return cli.Grouped(&cobra.Command{Use: "quote", Short: "Manage quotes"}, createFollowUp(c, followUp{
+		verb: "order", from: "quote", made: "order", short: "Convert an accepted quote to an order",
+		long: `Convert an accepted quote to an order. The customer, addresses, lines, prices, discounts
+and taxes are copied, and the quote is closed as accepted. FIELD=VALUE arguments set
+fields of the order. If two branches convert the same quote, only one order is created.`,
+		example: `  tradepost sales quote order QUO-LISBON-000042
+  tradepost sales quote order QUO-LISBON-000042 required_date=2026-12-01 purchase_order=4711`,
 		do: (*client.Client).Order,
 	}))
 }
 
 func invoiceCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "invoice", Short: "Invoices, and what is taken back"}, createFollowUp(c, followUp{
-		verb: "credit", from: "invoice", made: "credit_note", short: "Take an invoice back, or some of it",
-		long: `Take an invoice back, or some of it, by a credit note over all that was not taken
-back yet. The fields are the credit note's.`,
-		example: `  tradepost invoice credit INV-LISBON-000042
-  tradepost invoice credit INV-LISBON-000042 --line 2 --line 1=3 description="Torn"`,
+	return cli.Grouped(&cobra.Command{Use: "invoice", Short: "Manage invoices"}, createFollowUp(c, followUp{
+		verb: "credit", from: "invoice", made: "credit_note", short: "Create a credit note for all or part of an invoice",
+		long: `Create a credit note for everything on an invoice that has not been credited yet, or for
+the lines given with --line. FIELD=VALUE arguments set fields of the credit note.`,
+		example: `  tradepost sales invoice credit INV-LISBON-000042
+  tradepost sales invoice credit INV-LISBON-000042 --line 2 --line 1=3 description="Damaged"`,
 		do: (*client.Client).Credit,
 	}))
 }
 
 func orderShip(c *cli.Env) *cobra.Command {
 	return createFollowUp(c, followUp{
-		verb: "ship", from: "order", made: "shipment", short: "Ship what is left of an order, or some of it",
-		long: `Ship what is left of an order, or some of it: never more than was ordered. The
-fields are the shipment's; with status=ready the goods do not leave yet. The order
-is shipped once all of it has left.`,
-		example: `  tradepost order ship ORD-LISBON-000042 carrier=CTT tracking_number=RR123456785PT
-  tradepost order ship ORD-LISBON-000042 --line 1=3 --line 2`,
+		verb: "ship", from: "order", made: "shipment", short: "Ship all or part of an order",
+		long: `Create a shipment for the unshipped part of an order, or for the lines given with --line.
+You cannot ship more than was ordered. The order is marked as shipped when all of it has
+shipped.
+
+FIELD=VALUE arguments set fields of the shipment. Pass status=ready to prepare the
+shipment without sending it.`,
+		example: `  tradepost sales order ship ORD-LISBON-000042 carrier=CTT tracking_number=RR123456785PT
+  tradepost sales order ship ORD-LISBON-000042 --line 1=3 --line 2`,
 		do: (*client.Client).Ship,
 	})
 }
 
 func orderInvoice(c *cli.Env) *cobra.Command {
 	return createFollowUp(c, followUp{
-		verb: "invoice", from: "order", made: "invoice", short: "Invoice what is left of an order, or some of it",
-		long: `Invoice what is not invoiced yet of an order, with --shipped only what has gone out.
-The fields are the invoice's; with status=draft it is not issued yet. Freight stands
-in the first invoice.`,
-		example: `  tradepost order invoice ORD-LISBON-000042 due_date=2026-12-31
-  tradepost order invoice ORD-LISBON-000042 --shipped`,
+		verb: "invoice", from: "order", made: "invoice", short: "Invoice all or part of an order",
+		long: `Create an invoice for the part of an order that has not been invoiced yet. With --shipped,
+include only shipped goods. Freight is charged on the first invoice.
+
+FIELD=VALUE arguments set fields of the invoice. Pass status=draft to create it without
+issuing it.`,
+		example: `  tradepost sales order invoice ORD-LISBON-000042 due_date=2026-12-31
+  tradepost sales order invoice ORD-LISBON-000042 --shipped`,
 		do: (*client.Client).Invoice,
 	})
 }
 
-// A followUp is a command that makes one document of another.
+// A conversion describes a command that creates one sales document from another.
 type followUp struct {
 	verb, from, made     string
 	short, long, example string
@@ -73,9 +78,9 @@ func createFollowUp(c *cli.Env, f followUp) *cobra.Command {
 	var wait cli.WaitFlag
 	source := strings.ToUpper(f.from)
 	cmd := &cobra.Command{Use: f.verb + " " + source + " [FIELD=VALUE...]", Short: f.short, Long: f.long, Example: f.example, Args: cli.Want(source, "[FIELD=VALUE...]")}
-	cmd.Flags().StringArrayVar(&lines, "line", nil, "only this line, by its number or id, or so much of it, or some lines: 2, 2=5 or 2-40; may be repeated")
+	cmd.Flags().StringArrayVar(&lines, "line", nil, "include only this line (2, or a line ID), quantity (2=5) or range of lines (2-40) (repeatable)")
 	if f.made == "invoice" {
-		cmd.Flags().BoolVar(&what.Shipped, "shipped", false, "only what has gone out")
+		cmd.Flags().BoolVar(&what.Shipped, "shipped", false, "invoice only shipped goods")
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -103,12 +108,13 @@ func createFollowUp(c *cli.Env, f followUp) *cobra.Command {
 	return cmd
 }
 
-// portions reads 2, 2=5 and 2-40.
+// parseLines parses --line values, such as 2, 2=5 and 2-40, into quantities by line. A nil quantity
+// selects the whole line.
 func portions(lines []string) (api.Fields, error) {
 	var out api.Fields
 	add := func(line string, quantity any) error {
 		if _, twice := out[line]; twice {
-			return cli.Usage("--line", "line %s is named twice", line)
+			return cli.Usage("--line", "line %s is specified twice", line)
 		}
 		if out == nil {
 			out = api.Fields{}
@@ -123,13 +129,13 @@ func portions(lines []string) (api.Fields, error) {
 		last, err2 := strconv.Atoi(to)
 		switch {
 		case line == "":
-			return nil, cli.Usage("--line", "name a line, such as 2 or 2=5")
+			return nil, cli.Usage("--line", "specify a line, such as 2 or 2=5")
 		case exact:
 			err = add(line, quantity)
 		case err != nil || err2 != nil:
 			err = add(line, nil)
 		case last < first || last-first >= crm.MaxOps:
-			return nil, cli.Usage("--line", "%s: want the first line and then the last, of at most %d", line, crm.MaxOps)
+			return nil, cli.Usage("--line", "invalid range %s; use FIRST-LAST with at most %d lines", line, crm.MaxOps)
 		default:
 			for err = nil; first <= last && err == nil; first++ {
 				err = add(strconv.Itoa(first), nil)

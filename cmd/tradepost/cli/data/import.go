@@ -21,7 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// importFlags are what the flags of an import say.
+// importFlags holds the flags of "tradepost import".
 type importFlags struct {
 	spec   api.ImportSpec
 	dryRun bool
@@ -32,60 +32,51 @@ type importFlags struct {
 func importCommand(c *cli.Env) *cobra.Command {
 	o := &importFlags{}
 	cmd := &cobra.Command{
-		Use: "import ENTITY FILE", Short: "Create or update records from a CSV file, a workbook, vCards or a calendar",
-		Long: `Create or update records from a CSV file, from the first sheet of a workbook
-(.xlsx), from vCards (.vcf) or from a calendar (.ics).
+		Use: "import ENTITY FILE", Short: "Import records from a CSV, XLSX, vCard or iCalendar file",
+		Long: `Create or update records from a CSV file, the first sheet of an Excel workbook (.xlsx), a
+vCard file (.vcf) or an iCalendar file (.ics).
 
-The first line names the columns. Each header is matched with the names, labels
-and aliases of the entity's fields; --map says it where that does not suffice
-(exports of Salesforce, HubSpot, Dynamics 365 and Zoho CRM are known):
+The first row contains the column headers. They are matched against the names, labels and
+aliases of the entity's fields. Exports from Salesforce, HubSpot, Dynamics 365 and Zoho
+CRM are recognized automatically. Use --map for other columns:
 
-  --map "Customer Name=name"             a field
-  --map "City=billing_address.city"      a part of an address
-  --map "CustomerID=account.external_id" a link, found by a field of its target
-  --map "Date=order.order_date"          a field of the link's target, if that is made
-  --map "Full name=first_name+last_name" two fields, cut at the last blank
-  --map "Notes="                         leave the column out
-  --map "Phone=phone?"                   a cell that is empty or cannot be used
-                                         leaves the field as it is
+  --map "Customer Name=name"              a field
+  --map "City=billing_address.city"       part of an address
+  --map "CustomerID=account.external_id"  a link, looked up by a field of its target
+  --map "Date=order.order_date"           a field of a linked record that is created
+  --map "Full name=first_name+last_name"  two fields, split at the last space
+  --map "Notes="                          ignore the column
+  --map "Phone=phone?"                    keep the field if the cell is empty or invalid
 
-Links are found by external_id where nothing else is said. Empty cells and NULL
-clear a field; a field without a column stays as it is. --create-links order makes
-the orders that rows name and nobody has, with all that columns say of them, and
-what those link to: so one flat file becomes accounts, orders and lines.
+Links are looked up by external_id by default. An empty cell or NULL clears a field.
+Fields without a column are left unchanged. --create-links order creates missing orders
+from the mapped columns, and the records that they link to, so one flat file can produce
+accounts, orders and order lines.
 
-Rows are told apart by --key, external_id where a column fills it, so that a file
-imported again makes no second record and changes nothing. Rows that fail, or lack
-a value that cannot be used, are written to FILE.failed.csv, with the reason, to be
-corrected and imported alone, and the exit code is 1.
+Rows are matched to records by --key, which defaults to external_id if a column maps to
+it. Importing the same file again therefore changes nothing. Rows that fail, or that were
+imported without an invalid value, are written to FILE.failed.csv with the reason, and the
+exit code is 1. Correct that file and import it.
 
-At a connected branch the command waits for the masters to decide every row. At an
-offline branch it says how many rows await them; ` + "`tradepost job show`" + ` has their
-outcome once the branch is online again.
+At an online branch, the command waits until the masters have processed every row. At an
+offline branch, it reports the number of pending rows. Run "tradepost job show" to see
+their outcome when the branch is back online.
 
-The file is uploaded to the node, which imports it as a job. Ctrl-C stops the job,
-and --resume continues it; --detach leaves it to the node. ` + "`tradepost job undo`" + `
-takes back what an import did, updates included.
+The file is uploaded to the node and imported as a job. Press Ctrl-C to stop the job, and
+pass --resume to continue it. Pass --detach to run it in the background. "tradepost job
+undo" reverts an import, including its updates.
 
-A vCard file holds contacts and accounts, a calendar holds activities. The UID is
-the key, and what a card does not say stays as it is; a number that is none does not
-cost the card. The columns are named by
-the fields, and by what has none: --map "more emails=description".
---create-links account makes the companies that people work for.
+A vCard file contains contacts and accounts, and an iCalendar file contains activities.
+The UID is the key. Fields that a card omits are left unchanged, and an invalid phone
+number does not fail the card. Columns are named after fields; other data has its own
+columns, which you can map: --map "more emails=description". --create-links account
+creates the contacts' companies.
 
---dry-run reads the file and looks keys and links up, but does not ask the node
-whether it would take each edit.`,
+--dry-run parses the file and looks up keys and links, but does not check whether the node
+would accept each edit.`,
 		Example: `  tradepost import account customers.csv --ignore-unmapped
-  tradepost import contact customers.csv --map CustomerID=external_id --map CustomerID=account.external_id \
-      --map ContactName=first_name+last_name --map CompanyName= --ignore-unmapped
-  tradepost import order orders.csv --map EmployeeID= --map ShipVia= --currency USD
-  tradepost import order_line order_details.csv --key-from OrderID,ProductID --currency USD
-  tradepost import shipment orders.csv --skip-empty ShippedDate --map OrderID=external_id --map OrderID=order.external_id \
-      --map "ShipVia=carrier" --map-value "ShipVia:1=Speedy Express" --set status=delivered --currency USD --ignore-unmapped
-  tradepost import account people.vcf
-  tradepost import contact people.vcf --create-links account
-  tradepost import activity calendar.ics --zone Europe/Oslo
-  tradepost import opportunity pipeline.csv --map-value "deal_stage:Won=Closed Won" --dry-run`,
+  tradepost import opportunity pipeline.csv --map-value "deal_stage:Won=Closed Won" --currency USD --dry-run
+  tradepost import contact people.vcf --create-links account`,
 		Args: cli.Want("ENTITY", "FILE"),
 	}
 	o.register(cmd)
@@ -104,35 +95,35 @@ whether it would take each edit.`,
 
 func (o *importFlags) register(cmd *cobra.Command) {
 	f, s := cmd.Flags(), &o.spec
-	f.StringArrayVar(&s.Map, "map", nil, `"Header=field": where a column goes; may be repeated, also for one column`)
-	f.StringArrayVar(&s.MapValue, "map-value", nil, `"Header:cell=value": what a cell means`)
-	f.StringArrayVar(&s.Set, "set", nil, `"field=value" of every row`)
-	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "leave out columns that no field is known for")
-	f.StringVar(&s.Key, "key", "", "unique field that tells rows apart, or id (default: external_id if a column fills it)")
-	f.StringSliceVar(&s.KeyFrom, "key-from", nil, "columns whose cells, joined by a hyphen, are the key")
-	f.BoolVar(&s.SkipDoubles, "skip-doubles", false, "leave out rows of accounts, contacts and leads that are there under another key, beyond doubt")
-	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "leave out rows in which this column is empty")
-	f.StringArrayVar(&s.Skip, "skip", nil, `"Header=cell": leave out rows with this cell, in which * stands for anything`)
-	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "create, upsert or update")
-	f.StringVar(&s.Currency, "currency", "", "currency of amounts that name none, such as EUR")
-	f.StringVar(&s.Encoding, "encoding", "", "encoding of the file, such as windows-1252 (default: UTF-8, or what a byte order mark says, or windows-1252)")
-	f.StringVar(&s.Dates, "dates", "", "order of day, month and year where dates do not begin with the year: dmy or mdy (default: as the file shows)")
-	f.StringVar(&s.Decimals, "decimals", "", "mark before the decimals of numbers: point or comma (default: as the file shows)")
-	f.StringVar(&s.Zone, "zone", "", "time zone of calendar times that name none, such as Europe/Oslo (default: that of this computer)")
-	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "links, such as account, whose records are created where they are missing")
-	f.StringVar(&s.Delimiter, "delimiter", "", "character between cells, or tab (default: , ; or tab, as the header shows)")
-	f.BoolVar(&o.dryRun, "dry-run", false, "only say what would be done")
-	f.BoolVar(&o.resume, "resume", false, "continue an import that was interrupted")
-	f.BoolVar(&o.detach, "detach", false, "leave the import to the node once it has begun")
+	f.StringArrayVar(&s.Map, "map", nil, `map a column to a field, as "Header=field" (repeatable, also for the same column)`)
+	f.StringArrayVar(&s.MapValue, "map-value", nil, `translate a cell value, as "Header:cell=value" (repeatable)`)
+	f.StringArrayVar(&s.Set, "set", nil, `set a field in every row, as "field=value" (repeatable)`)
+	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "ignore columns that match no field")
+	f.StringVar(&s.Key, "key", "", "unique field, or id, that matches rows to records (default: external_id if a column maps to it)")
+	f.StringSliceVar(&s.KeyFrom, "key-from", nil, "columns to join with a hyphen to form the key")
+	f.BoolVar(&s.SkipDoubles, "skip-duplicates", false, "skip accounts, contacts and leads that are certain duplicates of a record with another key")
+	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "skip rows in which this column is empty")
+	f.StringArrayVar(&s.Skip, "skip", nil, `skip rows that match "Header=cell", where * is a wildcard (repeatable)`)
+	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "import mode: create, upsert or update")
+	f.StringVar(&s.Currency, "currency", "", "currency for amounts without one, such as EUR")
+	f.StringVar(&s.Encoding, "encoding", "", "file encoding, such as windows-1252 (default: detect UTF-8, a byte order mark or windows-1252)")
+	f.StringVar(&s.Dates, "dates", "", "order of dates that do not start with the year: dmy or mdy (default: detect)")
+	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
+	f.StringVar(&s.Zone, "zone", "", "time zone for times without one, such as Europe/Oslo (default: local time zone)")
+	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, for which missing records are created")
+	f.StringVar(&s.Delimiter, "delimiter", "", `column delimiter, a character or "tab" (default: detect comma, semicolon or tab)`)
+	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported without changing any records")
+	f.BoolVar(&o.resume, "resume", false, "resume an interrupted import")
+	f.BoolVar(&o.detach, "detach", false, "start the import and return without waiting for it")
 	cli.Complete(cmd, "mode", api.ImportCreate, api.ImportUpsert, api.ImportUpdate)
 	cli.Complete(cmd, "dates", api.DayFirst, api.MonthFirst, api.YearFirst)
 	cli.Complete(cmd, "decimals", api.DecimalPoint, api.DecimalComma)
 }
 
-// importFile has the node import a file, and follows it.
+// importFile starts or resumes an import job and, unless --detach is set, waits for it.
 func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) error {
 	if o.dryRun && o.resume {
-		return cli.Usage("--resume", "a dry run leaves nothing to continue")
+		return cli.Usage("--resume", "cannot be combined with --dry-run")
 	}
 	if o.spec.Zone == "" {
 		o.spec.Zone = zone(c)
@@ -162,10 +153,10 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 	return printImport(ctx, c, api, job, name)
 }
 
-// beginImport uploads the file and has it imported.
+// beginImport uploads the file and starts the import job.
 func beginImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, name string) (api.Job, error) {
 	if !o.dryRun {
-		if err := c.Remove(failedName(name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // tells of an earlier import
+		if err := c.Remove(failedName(name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // left over from an earlier import
 			return api.Job{}, cli.Failed("import", failedName(name), err)
 		}
 	}
@@ -185,12 +176,12 @@ func beginImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFl
 	return began, tellStopped(ctx, c, cl, began)
 }
 
-// tellStopped says that an earlier import of the same file could go on instead.
+// warnIfResumable prints a note if a stopped import of the same file could be resumed instead.
 func tellStopped(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) error {
 	list, err := cl.Jobs(ctx)
 	for _, old := range list {
 		if old.ID != job.ID && !job.DryRun && old.State == api.JobStopped && old.File.SHA256 == job.File.SHA256 && sameSpec(old.Spec, job.Spec) {
-			c.Note("an earlier import of this file stopped after %d rows; this one starts over, --resume would continue", old.Counts.Rows())
+			c.Note("an earlier import of this file stopped after %d rows; starting over (pass --resume to continue instead)", old.Counts.Rows())
 			break
 		}
 	}
@@ -203,7 +194,7 @@ func sameSpec(a, b api.ImportSpec) bool {
 	return errX == nil && errY == nil && string(x) == string(y)
 }
 
-// resumeImport finds the import of the file that was interrupted last, and continues it.
+// resumeImport resumes the most recent interrupted import of the file.
 func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, name string) (api.Job, error) {
 	list, err := cl.Jobs(ctx)
 	if err != nil {
@@ -213,16 +204,16 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 		return j.State == api.JobStopped && !j.DryRun && j.Undo == nil && j.File.Name == filepath.Base(name)
 	})
 	if i < 0 {
-		return api.Job{}, cli.Usage("--resume", "no import of %s was interrupted at this node; `tradepost job list` shows those it has", filepath.Base(name))
+		return api.Job{}, cli.Usage("--resume", "this node has no interrupted import of %s; run `tradepost job list`", filepath.Base(name))
 	}
 	hash, err := hash(c, name)
 	switch {
 	case err != nil:
 		return api.Job{}, err
 	case hash != list[i].File.SHA256:
-		return api.Job{}, cli.Usage("--resume", "%s has changed since the import began; import it without --resume, which makes no record twice", name)
+		return api.Job{}, cli.Usage("--resume", "%s has changed since the import started; import it without --resume, which does not create duplicates", name)
 	case !sameSpec(list[i].Spec, o.spec):
-		return api.Job{}, cli.Usage("--resume", "the import began with another entity or other flags; repeat that command, or leave --resume out to start over")
+		return api.Job{}, cli.Usage("--resume", "the import was started with a different entity or flags; repeat the original command, or omit --resume to start over")
 	}
 	return cl.TurnJob(ctx, list[i].ID, "resume")
 }
@@ -242,7 +233,8 @@ func hash(c *cli.Env, name string) (string, error) {
 
 func failedName(name string) string { return name + ".failed.csv" }
 
-// tellFinding says how the file was understood, where a person may know better.
+// printFileProfile prints the importer's assumptions about the file and what it skips, so that the user
+// can correct them.
 func tellFinding(c *cli.Env, job api.Job, name string) {
 	if job.Found == nil {
 		return
@@ -251,18 +243,18 @@ func tellFinding(c *cli.Env, job api.Job, name string) {
 		c.Note("%s", guess)
 	}
 	for _, o := range job.Found.LeftOut {
-		c.Note("left out, %s", o.Text(name))
+		c.Note("skipped %s", o.Text(name))
 	}
 	if homeless := job.Found.Homeless; homeless != nil {
 		var out []string
 		for _, o := range homeless {
 			out = append(out, o.Text(name))
 		}
-		c.Note(`left out, %s (--map "%s=FIELD" gives them a field)`, strings.Join(out, ", "), homeless[0].What)
+		c.Note(`skipped %s (pass --map "%s=FIELD" to import them)`, strings.Join(out, ", "), homeless[0].What)
 	}
 }
 
-// follow shows how far a job is until it ends. Being interrupted stops the job.
+// waitForJob shows a job's progress until it ends. If ctx is canceled, it cancels the job.
 func follow(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (api.Job, error) {
 	rows := 0
 	if job.Found != nil {
@@ -291,10 +283,10 @@ func follow(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (ap
 	return job, nil
 }
 
-// followEvery is how often the progress is shown.
+// progressInterval is how often the progress bar is updated.
 const followEvery = 500 * time.Millisecond
 
-// bar shows progress to a person at a terminal.
+// progressBar returns a progress bar that is visible only if standard error is a terminal.
 func bar(c *cli.Env, rows int) *progressbar.ProgressBar {
 	if !c.StderrTTY {
 		return progressbar.DefaultSilent(int64(rows))

@@ -19,17 +19,17 @@ type ImportText struct {
 	Job           int  `json:"job"`
 	DryRun        bool `json:"dry_run"`
 	api.Counts
-	Seconds    float64          `json:"seconds"` // since the job was told to run
-	Reasons    []api.JobReason  `json:"reasons"` // why rows failed or were left out
+	Seconds    float64          `json:"seconds"` // since the job was started
+	Reasons    []api.JobReason  `json:"reasons"` // why rows failed or were skipped
 	FailedFile string           `json:"failed_file,omitempty"`
-	Failures   []api.RowProblem `json:"failures"` // the first of them
+	Failures   []api.RowProblem `json:"failures"` // the first failed rows
 }
 
 func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job, name string) error {
 	n := job.Counts
 	if job.State == api.JobStopped {
 		if !job.DryRun && job.Found != nil {
-			c.Note("%d of %d rows are done; the same command with --resume continues, `tradepost job undo %d` takes them back", n.Rows(), job.Found.Rows, job.ID)
+			c.Note("processed %d of %d rows; repeat the command with --resume to continue, or run `tradepost job undo %d` to revert", n.Rows(), job.Found.Rows, job.ID)
 		}
 		if err := job.Error.Err(); err != nil {
 			return err
@@ -51,7 +51,7 @@ func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job
 		what = append(what, fmt.Sprintf("%d of %d rows failed", n.Failed, n.Rows()))
 	}
 	if n.Partial > 0 {
-		what = append(what, fmt.Sprintf("%d of %d rows came in without a value that cannot be used", n.Partial, n.Rows()))
+		what = append(what, fmt.Sprintf("%d of %d rows were imported with an invalid value omitted", n.Partial, n.Rows()))
 	}
 	switch {
 	case what == nil:
@@ -82,10 +82,10 @@ func (t ImportText) write(w io.Writer) {
 	g.Render(w)
 	writePending(w, t.Job, t.Pending)
 	if t.Alike > 0 {
-		fmt.Fprintf(w, "\n%d of the new records may have been there under another key: see `tradepost duplicate list`\n", t.Alike)
+		fmt.Fprintf(w, "\npossible duplicates among the new records: %d; run `tradepost duplicate list`\n", t.Alike)
 	}
 	if t.Linked > 0 {
-		fmt.Fprintf(w, "\nbesides these, records that the rows link to: %d\n", t.Linked)
+		fmt.Fprintf(w, "\nadditional linked records: %d\n", t.Linked)
 	}
 	writeReasons(w, t.Reasons)
 	writeFailures(w, t.Failures)
@@ -94,7 +94,7 @@ func (t ImportText) write(w io.Writer) {
 // writePending says how many rows the masters have yet to confirm.
 func writePending(w io.Writer, job, rows int) {
 	if rows > 0 {
-		fmt.Fprintf(w, "\nrows that are saved at this node and await the masters: %d; `tradepost job show %d` shows their outcome later\n", rows, job)
+		fmt.Fprintf(w, "\npending rows (saved on this node, not yet confirmed by the masters): %d; run `tradepost job show %d` later for the outcome\n", rows, job)
 	}
 }
 
@@ -111,13 +111,13 @@ func writeFailures(w io.Writer, failures []api.RowProblem) {
 	g.Render(w)
 }
 
-// writeReasons counts why rows failed or were left out.
+// writeReasons writes the number of failed or skipped rows for each reason.
 func writeReasons(w io.Writer, reasons []api.JobReason) {
 	if len(reasons) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
-	g := cli.Columns("rows", "why", "of")
+	g := cli.Columns("rows", "reason", "subject")
 	g.Right = []int{0}
 	for _, r := range reasons {
 		why := string(r.Code)

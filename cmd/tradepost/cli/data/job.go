@@ -17,12 +17,15 @@ import (
 func jobCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "job", Short: "Manage imports and mass updates",
-		Long: `List, stop and resume imports and mass updates, and undo imports.
+		Long: `List, cancel and resume imports and mass updates, and undo imports.
 
-A job belongs to the node at which it was started. The node keeps it for 14 days
-after its end.`,
+A job belongs to the node on which it was started. The node keeps it for 14 days after it
+ends.`,
 	}
-	list := &cobra.Command{Use: "list", Short: "List the node's jobs, newest first", Args: cli.Want()}
+	list := &cobra.Command{
+		Use: "list", Short: "List the node's jobs, newest first", Args: cli.Want(),
+		Example: `  tradepost job list`,
+	}
 	list.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -35,7 +38,7 @@ after its end.`,
 		t := jobsText{SchemaVersion: cli.SchemaVersion, Jobs: append([]api.Job{}, items...)}
 		return c.Print(t, t.write)
 	}
-	remove := &cobra.Command{Use: "remove JOB", Short: "Forget a job that does not run, and its files; its records stay", Args: cli.Want("JOB"), Example: "  tradepost job remove 7"}
+	remove := &cobra.Command{Use: "remove JOB", Short: "Remove an inactive job and its files, but keep its records", Args: cli.Want("JOB"), Example: "  tradepost job remove 7"}
 	remove.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, id, err := jobOf(c, args[0])
 		if err != nil {
@@ -43,7 +46,7 @@ after its end.`,
 		}
 		return cl.RemoveJob(cmd.Context(), id)
 	}
-	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the rows that failed as CSV, to correct and import", Args: cli.Want("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
+	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the failed rows of a job as CSV", Args: cli.Want("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
 	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, id, err := jobOf(c, args[0])
 		if err != nil {
@@ -52,17 +55,17 @@ after its end.`,
 		return cl.FailedRows(cmd.Context(), id, c.Stdout)
 	}
 	cli.Grouped(cmd, list, remove, failedRows,
-		turnCommand(c, "show", "Show a job, and why rows failed", "", false),
-		turnCommand(c, "cancel", "Stop a job; what it did stays", "", true),
-		turnCommand(c, "resume", "Continue a job that was stopped", "", true),
-		turnCommand(c, "undo", "Take back what an import did", `Take back what an import did: the records it created are deleted, and those it updated get
-their old values again. A record that somebody has changed since, or to which
-something newer links, is left as it is, and named.`, true))
+		turnCommand(c, "show", "Show the status and failures of a job", "", false),
+		turnCommand(c, "cancel", "Stop a job without reverting its changes", "", true),
+		turnCommand(c, "resume", "Resume a stopped job", "", true),
+		turnCommand(c, "undo", "Revert an import", `Revert an import. Records that it created are deleted, and records that it updated get
+their previous values. Records that were changed since, or that newer records link to, are
+skipped and listed.`, true))
 	return cmd
 }
 
-// turnCommand makes the command that has a job do something, or only shows it, and
-// waits for its end.
+// jobActionCommand returns a command that performs action on a job and waits for the job to end. If
+// mutates is false, the command only shows the job.
 func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Command {
 	cmd := &cobra.Command{Use: action + " JOB", Short: short, Long: long, Args: cli.Want("JOB"), Example: "  tradepost job " + action + " 7"}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -71,7 +74,7 @@ func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Comm
 			return err
 		}
 		if action == "undo" {
-			if err := c.Confirm(fmt.Sprintf("take back all that job %d did", id)); err != nil {
+			if err := c.Confirm(fmt.Sprintf("revert all changes made by job %d", id)); err != nil {
 				return err
 			}
 		}
@@ -84,11 +87,11 @@ func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Comm
 	return cmd
 }
 
-// jobOf reads the number of a job, and returns the client that can be asked for it.
+// parseJobArg parses a job number and returns it with a client for the node.
 func jobOf(c *cli.Env, text string) (*client.Client, int, error) {
 	id, err := strconv.Atoi(text)
 	if err != nil {
-		return nil, 0, cli.Usage(text, "not the number of a job; `tradepost job list` shows them")
+		return nil, 0, cli.Usage(text, "invalid job number; run `tradepost job list`")
 	}
 	api, err := c.Client()
 	return api, id, err
@@ -111,7 +114,7 @@ type jobsText struct {
 }
 
 func (t jobsText) write(w io.Writer) {
-	g := cli.Columns("job", "state", "entity", "file", "rows", "failed", "pending", "by", "changed")
+	g := cli.Columns("job", "state", "entity", "file", "rows", "failed", "pending", "started by", "updated")
 	g.Right = []int{0, 4, 5, 6}
 	for _, j := range t.Jobs {
 		entity, source := j.Spec.Entity, j.File.Name
@@ -150,7 +153,7 @@ func (t jobText) write(w io.Writer) {
 	if t.Undo == nil {
 		return
 	}
-	fmt.Fprintf(w, "\ntaken back: %d deleted, %d restored, %d left as they are\n", t.Undo.Deleted, t.Undo.Restored, t.Undo.Left)
+	fmt.Fprintf(w, "\nreverted: %d deleted, %d restored, %d skipped\n", t.Undo.Deleted, t.Undo.Restored, t.Undo.Left)
 	writeLeft(w, t.Left)
 }
 
@@ -158,12 +161,12 @@ func (t jobText) write(w io.Writer) {
 func (t jobText) writeMass(w io.Writer) {
 	n, undo := t.Counts, t.Mass.Verb == api.MassUndo
 	if undo {
-		fmt.Fprintf(w, "%s put back, %s left alone, %d failed\n", cli.Count(n.Updated, "record"), cli.Count(t.Mass.Kept, "value"), n.Failed)
+		fmt.Fprintf(w, "%s reverted, %s skipped, %d failed\n", cli.Count(n.Updated, "record"), cli.Count(t.Mass.Kept, "value"), n.Failed)
 	} else {
 		fmt.Fprintf(w, "%d changed, %d failed, %d skipped\n", n.Updated, n.Failed, n.Skipped)
 	}
 	if !undo && n.Updated > 0 {
-		fmt.Fprintf(w, "tradepost mass undo %s takes it back\n", t.Mass.MassUpdate)
+		fmt.Fprintf(w, "to revert, run: tradepost record mass undo %s\n", t.Mass.MassUpdate)
 	}
 	writePending(w, t.ID, n.Pending)
 	writeLeft(w, t.Left)
@@ -173,7 +176,7 @@ func writeLeft(w io.Writer, left []api.JobLeft) {
 	if len(left) == 0 {
 		return
 	}
-	g := cli.Columns("entity", "id", "title", "why it was left")
+	g := cli.Columns("entity", "id", "title", "skip reason")
 	g.Whole = true
 	for _, l := range left {
 		if l.Field != "" {

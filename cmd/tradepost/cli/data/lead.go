@@ -16,10 +16,10 @@ import (
 )
 
 func leadCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "lead", Short: "Leads, and what becomes of them"}, leadConvert(c))
+	return cli.Grouped(&cobra.Command{Use: "lead", Short: "Manage leads"}, leadConvert(c))
 }
 
-// convertedText is what lead convert prints.
+// convertedText is the output of "lead convert".
 type convertedText struct {
 	SchemaVersion int              `json:"schema_version"`
 	Saved         string           `json:"saved"` // here or everywhere
@@ -35,21 +35,20 @@ func leadConvert(c *cli.Env) *cobra.Command {
 	var to api.ConversionText
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "convert ID [FIELD=VALUE...]", Short: "Make a customer of a lead: account, contact and opportunity", Args: cli.Want("ID", "[FIELD=VALUE...]"),
-		Long: `Make a customer of a lead: an account, a contact and an opportunity, all or
-nothing. The fields are the opportunity's.
+		Use: "convert ID [FIELD=VALUE...]", Short: "Convert a lead to an account, contact and opportunity", Args: cli.Want("ID", "[FIELD=VALUE...]"),
+		Long: `Convert a lead to an account, a contact and an opportunity in one atomic edit. FIELD=VALUE
+arguments set fields of the opportunity.
 
-Where the lead may be a customer already nothing is done, and the likely ones are
-listed: choose with --account and --contact. Of records that there are already
-only empty fields are filled. Who converts a lead that another branch has
-converted meanwhile gets the same records, not others.`,
+If the lead may match an existing customer, the command lists the matches and changes
+nothing. Choose with --account and --contact. In existing records, only empty fields are
+filled. If two branches convert the same lead, both get the same records.`,
 		Example: `  tradepost lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab name="Nets for two boats" amount="950 EUR" close_date=2026-12-01
   tradepost lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab --account 01890f3e-7c5a-7d2b-8e4f-0123456789ac --contact new --no-opportunity`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&to.Account, "account", "", "id of the account that the lead belongs to, or new")
-	f.StringVar(&to.Contact, "contact", "", "id of the contact that the lead is, or new")
-	f.BoolVar(&to.NoDeal, "no-opportunity", false, "make no opportunity")
+	f.StringVar(&to.Account, "account", "", `ID of an existing account to use, or "new"`)
+	f.StringVar(&to.Contact, "contact", "", `ID of an existing contact to use, or "new"`)
+	f.BoolVar(&to.NoDeal, "no-opportunity", false, "do not create an opportunity")
 	wait.Register(cmd)
 	cli.Complete(cmd, "account", api.NewRecord)
 	cli.Complete(cmd, "contact", api.NewRecord)
@@ -61,7 +60,7 @@ converted meanwhile gets the same records, not others.`,
 
 func convert(ctx context.Context, c *cli.Env, lead string, deal []string, to api.ConversionText, wait *cli.WaitFlag) error {
 	if to.NoDeal && len(deal) > 0 {
-		return cli.Usage(deal[0], "the fields are the opportunity's, and --no-opportunity wants none")
+		return cli.Usage(deal[0], "FIELD=VALUE arguments set opportunity fields and cannot be combined with --no-opportunity")
 	}
 	w, err := wait.Time(c.Timeout)
 	if err != nil {
@@ -102,13 +101,13 @@ func convert(ctx context.Context, c *cli.Env, lead string, deal []string, to api
 	return cli.Undecided(w, m.Outcome)
 }
 
-// offer lists what the lead may be and returns the error that says so.
+// printLeadMatches lists the existing records that may match the lead, and returns refusal.
 func offer(ctx context.Context, c *cli.Env, api *client.Client, lead string, refusal error) error {
 	found, err := api.Likenesses(ctx, lead)
 	if err != nil {
 		return err
 	}
-	g := cli.Columns("flag", "id", "title", "why")
+	g := cli.Columns("flag", "id", "title", "reasons")
 	for _, l := range found.Accounts {
 		g.Add("--account", l.ID, l.Title, strings.Join(l.Reasons, ", "))
 	}

@@ -20,38 +20,38 @@ import (
 
 func massCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "mass", Short: "One change to many records, and its undo",
-		Long: `Change, delete or restore all records of a filter, also at a node that is cut off,
-and take it back later, there or elsewhere. Saved views can say which records.
+		Use: "mass", Short: "Update, delete or restore records in bulk",
+		Long: `Update, delete or restore all records that match a filter or a saved view. This also works
+offline, and can be undone later on the same node or another one.
 
-The node runs the change as a job. Ctrl-C stops it, and ` + "`tradepost job resume`" + `
-continues it. The exit code is 1 if a record failed.`,
+The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job resume"
+to continue. The exit code is 1 if any record fails.`,
 	}, massVerb(c, "patch"), massVerb(c, "delete"), massVerb(c, "restore"), massList(c), massUndo(c))
 }
 
-// massVerbs are the commands that change many records, by what they do to each.
+// massVerbs holds the command definition for each kind of mass update.
 var massVerbs = map[api.MassVerb]*cobra.Command{
 	"patch": {
-		Use: "update ENTITY FIELD=VALUE...", Short: "Change fields of all records of a filter; FIELD= clears", Args: cli.Want("ENTITY", "FIELD=VALUE..."),
-		Long: `Change fields of all records of a filter; FIELD= clears one. FIELD+=VALUE adds to a
-set such as tags, FIELD-=VALUE takes from it.
+		Use: "update ENTITY FIELD=VALUE...", Short: "Update all records that match a filter", Args: cli.Want("ENTITY", "FIELD=VALUE..."),
+		Long: `Update all records that match a filter. FIELD= clears a field. For a set field such as
+tags, FIELD+=VALUE adds a value and FIELD-=VALUE removes one.
 
-What is refused, by a rule for instance, is left as it was and listed. What somebody
-else changes meanwhile is not overwritten unseen: the edits meet like any others.`,
-		Example: `  tradepost mass update account --filter 'billing_address.country == "Norway"' owner.email=kari@example.com tags+=nordic
-  tradepost mass update opportunity --view "Stale deals" stage="Closed Lost" --dry-run`,
+Records whose update is rejected, for example by a rule, are left unchanged and listed.
+Concurrent edits by other users are merged as usual and are never silently overwritten.`,
+		Example: `  tradepost record mass update account --filter 'billing_address.country == "Norway"' owner.email=kari@example.com tags+=nordic
+  tradepost record mass update opportunity --view "Stale deals" stage="Closed Lost" --dry-run`,
 	},
 	"delete": {
-		Use: "delete ENTITY", Short: "Delete all records of a filter, and what they own", Args: cli.Want("ENTITY"),
-		Example: `  tradepost mass delete lead --filter 'status == "Dead" && updated_at < "2024-01-01"' --yes`,
+		Use: "delete ENTITY", Short: "Delete all matching records and their child records", Args: cli.Want("ENTITY"),
+		Example: `  tradepost record mass delete lead --filter 'status == "Dead" && updated_at < "2024-01-01"' --yes`,
 	},
 	"restore": {
-		Use: "restore ENTITY", Short: "Bring all deleted records of a filter back", Args: cli.Want("ENTITY"),
-		Example: `  tradepost mass restore contact --filter 'updated_by == "ben" && updated_at > "2026-12-01"'`,
+		Use: "restore ENTITY", Short: "Restore all deleted records that match a filter", Args: cli.Want("ENTITY"),
+		Example: `  tradepost record mass restore contact --filter 'updated_by == "ben" && updated_at > "2026-12-01"'`,
 	},
 }
 
-// massPreviewText is what a dry run prints.
+// massPreviewText is the output of a dry run.
 type massPreviewText struct {
 	SchemaVersion int  `json:"schema_version"`
 	DryRun        bool `json:"dry_run"`
@@ -65,13 +65,13 @@ func massVerb(c *cli.Env, verb api.MassVerb) *cobra.Command {
 	cmd := *massVerbs[verb]
 	cmd.ValidArgsFunction = c.Live(cli.EntityNames)
 	f := cmd.Flags()
-	f.StringVar(&m.Filter, "filter", "", "which records, such as 'stage == \"Closed Won\" && amount >= 1000'")
-	f.BoolVar(&dry, "dry-run", false, "only say how many records there are, and some of them")
+	f.StringVar(&m.Filter, "filter", "", `filter expression, such as 'stage == "Closed Won" && amount >= 1000'`)
+	f.BoolVar(&dry, "dry-run", false, "show the number of matching records and some examples without changing them")
 	if verb == "patch" {
 		cmd.ValidArgsFunction = c.Live(cli.FieldArguments(0))
 	}
 	if verb != "restore" {
-		f.StringVar(&view, "view", "", "a saved view that says which records")
+		f.StringVar(&view, "view", "", "select the records of this saved view")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
@@ -91,7 +91,7 @@ func massVerb(c *cli.Env, verb api.MassVerb) *cobra.Command {
 		if dry || t.Matched == 0 {
 			return c.Print(t, t.write)
 		}
-		if err := c.Confirm(fmt.Sprintf("%s %s of %s, such as %s", strings.Fields(cmd.Use)[0], cli.Count(t.Matched, "record"), m.Entity, t.titles())); err != nil {
+		if err := c.Confirm(fmt.Sprintf("%s %s of type %s, such as %s", strings.Fields(cmd.Use)[0], cli.Count(t.Matched, "record"), m.Entity, t.titles())); err != nil {
 			return err
 		}
 		return runMass(ctx, c, cl, m)
@@ -114,15 +114,15 @@ func runMass(ctx context.Context, c *cli.Env, cl *client.Client, m api.MassUpdat
 	}
 	switch n := job.Counts; {
 	case job.State == api.JobStopped:
-		c.Note("%d of %d records are done; `tradepost job resume %d` continues", n.Rows(), job.Mass.Matched, job.ID)
+		c.Note("processed %d of %d records; run `tradepost job resume %d` to continue", n.Rows(), job.Mass.Matched, job.ID)
 		return cmp.Or(job.Error.Err(), error(&crm.Error{Code: crm.CodeTimeout, Op: "mass update", Message: cli.Interrupted}))
 	case n.Failed > 0:
-		return &crm.Error{Code: cli.CodeRows, Op: "mass update", Message: fmt.Sprintf("%d of %d records failed; `tradepost job failed %d` lists them", n.Failed, n.Rows(), job.ID)}
+		return &crm.Error{Code: cli.CodeRows, Op: "mass update", Message: fmt.Sprintf("%d of %d records failed; run `tradepost job failed %d` to list them", n.Failed, n.Rows(), job.ID)}
 	}
 	return nil
 }
 
-// readMass reads what is to be done, and to which records.
+// parseMassUpdate fills in the name, filter and field changes of m from a saved view and the arguments.
 func readMass(ctx context.Context, c *cli.Env, cl *client.Client, m *api.MassUpdate, view string, args []string) error {
 	m.Name = fmt.Sprintf("%.120s", strings.Join(args, " ")) // at most 500 bytes
 	if view != "" {
@@ -153,10 +153,10 @@ func readMass(ctx context.Context, c *cli.Env, cl *client.Client, m *api.MassUpd
 			continue
 		}
 		if f == nil || f.Kind != crm.Choices {
-			return cli.Usage(arg, "only a set, such as tags, can be added to or taken from")
+			return cli.Usage(arg, "+= and -= work only on set fields, such as tags")
 		}
 		if strings.Trim(text, ", ") == "" {
-			return cli.Usage(arg, "this adds or takes nothing; name what")
+			return cli.Usage(arg, "specify a value to add or remove")
 		}
 		into := &m.Add
 		if strings.HasSuffix(name, "-") {
@@ -171,7 +171,7 @@ func readMass(ctx context.Context, c *cli.Env, cl *client.Client, m *api.MassUpd
 	return err
 }
 
-// massFields reads the fields that all records get.
+// massFields parses the FIELD=VALUE arguments that apply to every record.
 func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (map[string]json.RawMessage, error) {
 	given, err := importer.ParseAssignments(schema, e, args)
 	if err != nil {
@@ -182,7 +182,7 @@ func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *c
 		return nil, err
 	}
 	values, err := given.Values(func(f *crm.Field) (crm.Value, error) {
-		return crm.Value{}, cli.Usage(f.Name, "each record has an address of its own; change them one by one")
+		return crm.Value{}, cli.Usage(f.Name, "part of an address cannot be mass updated; update the records one at a time")
 	})
 	if err != nil {
 		return nil, err
@@ -206,7 +206,7 @@ func (t massPreviewText) titles() string {
 
 func (t massPreviewText) write(w io.Writer) {
 	if t.Matched == 0 {
-		fmt.Fprintln(w, "no record matches")
+		fmt.Fprintln(w, "no matching records")
 	} else {
 		fmt.Fprintf(w, "%s found, such as %s\n", cli.Count(t.Matched, "record"), cli.Cell(t.titles()))
 	}
@@ -214,13 +214,14 @@ func (t massPreviewText) write(w io.Writer) {
 }
 
 func (t massPreviewText) writeUndo(w io.Writer) {
-	fmt.Fprintf(w, "%s would be put back, %s left alone\n", cli.Count(t.Matched, "record"), cli.Count(t.Kept, "value"))
+	fmt.Fprintf(w, "%s would be reverted, %s skipped\n", cli.Count(t.Matched, "record"), cli.Count(t.Kept, "value"))
 	writeLeft(w, t.Left)
 }
 
 func massList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Mass updates that this node knows, the last ones first", Args: cli.Want(),
+		Use: "list", Short: "List the mass updates on this node, newest first", Args: cli.Want(),
+		Example: `  tradepost record mass list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q := client.Query{Sort: "-created_at", Limit: query.DefaultLimit}
 			q.Fields = []string{"created_at", "created_by", "entity", "name", "status", "changed", "refused"}
@@ -232,11 +233,12 @@ func massList(c *cli.Env) *cobra.Command {
 func massUndo(c *cli.Env) *cobra.Command {
 	var dry bool
 	cmd := &cobra.Command{
-		Use: "undo ID", Short: "Take a mass update back", Args: cli.Want("ID"),
-		Long: `Take a mass update back, at any node that holds its records. What somebody has changed
-since stays as it is, and is listed.`,
+		Use: "undo ID", Short: "Revert a mass update", Args: cli.Want("ID"),
+		Example: `  tradepost record mass undo 01890f3e-7c5a-7d2b-8e4f-0123456789ab --dry-run`,
+		Long: `Revert a mass update. This works on any node that holds its records. Values that were
+changed since are skipped and listed.`,
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would be reverted without changing any records")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {

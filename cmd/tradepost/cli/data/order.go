@@ -14,25 +14,27 @@ import (
 )
 
 func orderCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "order", Short: "Orders: what leaves, what is invoiced, and what waits for head office"}, orderShip(c), orderInvoice(c), orderWaiting(c),
-		orderAnswer(c, "approve", "approved", "Let an order have what it lacks",
-			`Let an order have what it lacks, though its site was not given as much. Goods that
-are not there will be missing at somebody else's order: see tradepost allowance list.`),
-		orderAnswer(c, "refuse", "refused", "Say no to what an order lacks",
-			`Say no to what an order lacks. It stays as it is, and keeps what it got. Its clerk
-sees the reason, and orders less or something else, or cancels it.`))
+	return cli.Grouped(&cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval"}, orderShip(c), orderInvoice(c), orderWaiting(c),
+		orderAnswer(c, "approve", "approved", "Approve an order that exceeds its site's allocation",
+			`Approve an order that exceeds its site's stock allocation or credit limit. If the goods
+are not in stock, another order will be short. Check "tradepost sales allocation list"
+first.`),
+		orderAnswer(c, "reject", "refused", "Reject an order that exceeds its site's allocation",
+			`Reject the part of an order that exceeds its site's allocation. The order is unchanged and
+keeps what is already reserved for it. The salesperson sees the reason and can reduce,
+change or cancel the order.`))
 }
 
 func orderWaiting(c *cli.Env) *cobra.Command {
 	var site string
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "waiting", Short: "List the orders that wait for head office, and those it has refused", Args: cli.Want(),
-		Example: `  tradepost order waiting
-  tradepost order waiting --site lisbon`,
+		Use: "list-pending", Short: "List orders that are pending approval or were rejected", Args: cli.Want(),
+		Example: `  tradepost sales order list-pending
+  tradepost sales order list-pending --site lisbon`,
 	}
-	cmd.Flags().StringVar(&site, "site", "", "of one site only")
-	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit 2 if there are any")
+	cmd.Flags().StringVar(&site, "site", "", "filter by site")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if any orders are listed")
 	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
@@ -61,17 +63,17 @@ func orderWaiting(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// orderAnswer is what head office says to an order as it stands: one that lacks something
-// else by now waits on.
+// orderApprovalCommand returns the approve or reject command. The decision is guarded by the order's
+// current shortfall: if that changes in the meantime, the order stays pending.
 func orderAnswer(c *cli.Env, verb, answer, short, long string) *cobra.Command {
 	var reason string
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: verb + " ORDER", Short: short, Long: long, Args: cli.Want("ORDER"), Example: "  tradepost order " + verb + ` ORD-LISBON-000042 --reason "The next ship comes on Monday"`}
-	cmd.Flags().StringVar(&reason, "reason", "", "what the clerk is told")
+	cmd := &cobra.Command{Use: verb + " ORDER", Short: short, Long: long, Args: cli.Want("ORDER"), Example: "  tradepost sales order " + verb + ` ORD-LISBON-000042 --reason "Next delivery arrives on Monday"`}
+	cmd.Flags().StringVar(&reason, "reason", "", "reason to show to the salesperson")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if reason == "" && answer == "refused" {
-			return cli.Usage("--reason", "say why, for the clerk who has to tell the customer")
+			return cli.Usage("--reason", "a reason is required to reject an order")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
 			id, err := keyed(ctx, cl, "order", "number", args[0])
@@ -83,7 +85,7 @@ func orderAnswer(c *cli.Env, verb, answer, short, long string) *cobra.Command {
 				return client.Edited{}, err
 			}
 			if it.Text("lacking") == "" {
-				return client.Edited{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order lacks nothing"}
+				return client.Edited{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order has no shortfall and needs no approval"}
 			}
 			fields := map[string]json.RawMessage{"approval": rawText(answer), "approval_reason": rawText(reason)}
 			got, err := cl.Mutate(ctx, api.MutationText{Intent: "order." + verb,

@@ -9,9 +9,12 @@ import (
 )
 
 func outboxCommand(c *cli.Env) *cobra.Command {
-	listCmd := &cobra.Command{Use: "list", Short: "List this node's edits that the master has not decided", Args: cli.Want()}
+	listCmd := &cobra.Command{
+		Use: "list", Short: "List this node's pending edits", Args: cli.Want(),
+		Example: `  tradepost node outbox list`,
+	}
 	var detailed bool
-	cli.DetailedFlag(listCmd, &detailed, "there are any")
+	cli.DetailedFlag(listCmd, &detailed, "there are pending edits")
 	listCmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -31,5 +34,5 @@ func outboxCommand(c *cli.Env) *cobra.Command {
 		}
 		return cli.Attention(detailed && len(entries) > 0)
 	}
-	return cli.Grouped(&cobra.Command{Use: "outbox", Short: "Edits on their way to the master"}, listCmd)
+	return cli.Grouped(&cobra.Command{Use: "outbox", Short: "Inspect edits that the masters have not yet confirmed"}, listCmd)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// historyText is what record history prints.
+// historyText is the output of "record history".
 type historyText struct {
 	SchemaVersion int `json:"schema_version"`
 	api.RecordHistory
@@ -22,10 +22,13 @@ type historyText struct {
 
 func recordHistory(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "history ENTITY ID", Short: "Who changed what in a record, and when", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Show who changed which field of a record from what to what, the last change first, each
-at the time at which it was made, also offline. Head office has every step of the last
-million or so; a branch has what it has seen, and says where that begins.`,
+		Use: "history ENTITY ID", Short: "Show the change history of a record", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record history account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		Long: `Show each change to a record with its author and the old and new values, newest first.
+Times are when the edit was made, even if the branch was offline.
+
+The masters keep about the last million changes. A branch has only the changes that it
+received, and reports when its history starts.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -42,11 +45,11 @@ million or so; a branch has what it has seen, and says where that begins.`,
 }
 
 func (t historyText) write(w io.Writer) {
-	g := cli.Columns("when", "who", "node", "seq", "what", "field", "from", "to")
+	g := cli.Columns("time", "user", "node", "seq", "change", "field", "from", "to")
 	for _, s := range t.Items {
 		what := s.Kind
 		if s.Pending {
-			what += ", not decided"
+			what += ", pending"
 		}
 		if s.Status != "" {
 			what += ", " + s.Status
@@ -60,28 +63,31 @@ func (t historyText) write(w io.Writer) {
 	}
 	g.Render(w)
 	if t.Since != nil {
-		fmt.Fprintf(w, "this node has kept nothing that is older than %s\n", t.Since.Local().Format(time.DateTime))
+		fmt.Fprintf(w, "history on this node starts at %s\n", t.Since.Local().Format(time.DateTime))
 	}
 }
 
 func recordDeleted(c *cli.Env) *cobra.Command {
 	q := client.BinQuery{Limit: query.DefaultLimit}
 	cmd := &cobra.Command{
-		Use: "deleted [ENTITY]", Short: "The recycle bin: deleted records that can be restored", Args: cli.Want("[ENTITY]"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Show deleted records, the last ones first, with who deleted them and until when they can
-be restored at least. What was deleted with a record comes back with it: record restore
-brings one back, mass restore all of a filter. A branch that was set up later than a
-record was deleted does not have it; head office does.`,
-		Example: `  tradepost record deleted account --filter 'name.startsWith("Acme")'
-  tradepost record deleted --by ben`,
+		Use: "list-deleted [ENTITY]", Short: "List deleted records in the recycle bin", Args: cli.Want("[ENTITY]"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `List deleted records, newest first, with who deleted them and the date until which they
+are guaranteed to be restorable. Use "tradepost record restore" to restore one record, or
+"tradepost record mass restore" for many. Records that were deleted together are restored
+together.
+
+A branch does not have records that were deleted before it joined. Use a master to find
+those.`,
+		Example: `  tradepost record list-deleted account --filter 'name.startsWith("Acme")'
+  tradepost record list-deleted --by ben`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&q.Filter, "filter", "", "which records of ENTITY; updated_at is when they were deleted")
-	f.StringVar(&q.By, "by", "", "deleted by this user")
-	f.IntVar(&q.Limit, "limit", q.Limit, "records at most")
+	f.StringVar(&q.Filter, "filter", "", "filter expression for ENTITY; updated_at is the time of deletion")
+	f.StringVar(&q.By, "by", "", "filter by the user who deleted the record")
+	f.IntVar(&q.Limit, "limit", q.Limit, "maximum number of records to show")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if q.Limit < 1 {
-			return cli.Usage("--limit", "%d is not 1 or more", q.Limit)
+			return cli.Usage("--limit", "must be at least 1, got %d", q.Limit)
 		}
 		cl, err := c.Client()
 		if err != nil {
@@ -95,12 +101,12 @@ record was deleted does not have it; head office does.`,
 				return err
 			}
 			if len(items) == limit {
-				c.Note("there are more than %d; --limit shows them", limit)
+				c.Note("showing the first %d records; raise --limit to see more", limit)
 				break
 			}
 			items = append(items, d)
 		}
-		g := cli.Columns("entity", "title", "deleted", "by", "with", "until", "id")
+		g := cli.Columns("entity", "title", "deleted", "deleted by", "deleted with", "restorable until", "id")
 		for _, d := range items {
 			with := ""
 			if d.With > 0 {

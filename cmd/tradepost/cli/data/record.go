@@ -18,11 +18,11 @@ import (
 )
 
 func recordCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "record", Short: "Records of any entity"}, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c),
+	return cli.Grouped(&cobra.Command{Use: "record", Short: "Manage records of any entity"}, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c),
 		recordDelete(c), recordRestore(c), recordDeleted(c), recordHistory(c), recordReveal(c))
 }
 
-// entityOf returns an entity of the live schema.
+// fetchEntity returns the node's current schema and the named entity in it.
 func entityOf(ctx context.Context, api *client.Client, name string) (*crm.Schema, *crm.Entity, error) {
 	schema, err := api.Schema(ctx)
 	if err != nil {
@@ -40,21 +40,20 @@ func recordList(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list ENTITY", Short: "List records", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
 		Example: `  tradepost record list account --filter 'billing_address.country == "Norway"' --sort name
-  tradepost record list order --filter 'account.name.contains("acme") && total > 1000' --sort -order_date --limit 20
   tradepost record list opportunity --fields name,stage,amount --all -o json
   tradepost record list opportunity --view "Closing soon"`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&q.View, "view", "", "a saved view; the other flags narrow or overrule it")
-	f.StringVar(&q.Filter, "filter", "", "which records, such as 'stage == \"Closed Won\" && amount >= 1000'")
-	f.StringVar(&q.Sort, "sort", "", "fields to sort by, a minus before those that descend")
-	f.IntVar(&q.Limit, "limit", query.DefaultLimit, "records at most")
-	f.BoolVar(&all, "all", false, "all records, whatever --limit says")
+	f.StringVar(&q.View, "view", "", "saved view to use; other flags narrow or override it")
+	f.StringVar(&q.Filter, "filter", "", `filter expression, such as 'stage == "Closed Won" && amount >= 1000'`)
+	f.StringVar(&q.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
+	f.IntVar(&q.Limit, "limit", query.DefaultLimit, "maximum number of records to show")
+	f.BoolVar(&all, "all", false, "show all records, ignoring --limit")
 	f.StringSliceVar(&q.Fields, "fields", nil, "fields to show")
 	c.CompleteFlag(cmd, "fields", cli.FieldList)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if q.Limit < 1 {
-			return cli.Usage("--limit", "%d is not 1 or more", q.Limit)
+			return cli.Usage("--limit", "must be at least 1, got %d", q.Limit)
 		}
 		limit := q.Limit
 		if all {
@@ -80,7 +79,7 @@ func recordList(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// listRecords prints the records of a list, limit of them at most; 0 is no limit.
+// listRecords prints up to limit records that match q. A limit of 0 prints all of them.
 func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query, limit int) error {
 	cl, err := c.Client()
 	if err != nil {
@@ -92,7 +91,7 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 			return err
 		}
 		if len(items) == limit && limit > 0 {
-			c.Note("there are more than %d; --limit or --all shows them", limit)
+			c.Note("showing the first %d records; raise --limit or pass --all to see more", limit)
 			break
 		}
 		items = append(items, it)
@@ -108,11 +107,11 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 	return c.Print(cli.List(items), cli.ItemGrid(items, append([]string{"id"}, fields...)).Render)
 }
 
-// maxColumnsShown bounds the columns of a table that nobody chose.
+// maxDefaultColumns limits the number of field columns when --fields is not set.
 const maxColumnsShown = 6
 
-// shownFields are those that name a record, and then the first that any of the
-// records has.
+// defaultColumns returns the entity's title fields, followed by the first fields that have a value in any
+// of the items.
 func shownFields(e *crm.Entity, items []api.Item) []string {
 	var out []string
 	seen := map[string]bool{"external_id": true, "description": true, "definition": true}
@@ -136,16 +135,19 @@ func shownFields(e *crm.Entity, items []api.Item) []string {
 	return out
 }
 
-// recordText is what record get prints.
+// recordText is the output of "record get".
 type recordText struct {
 	SchemaVersion int             `json:"schema_version"`
 	Record        api.Item        `json:"record"`
-	Attention     []api.Attention `json:"attention"` // open items about the record
+	Attention     []api.Attention `json:"attention"` // open review items for the record
 }
 
 func recordGet(c *cli.Env) *cobra.Command {
 	var fields []string
-	cmd := &cobra.Command{Use: "get ENTITY ID", Short: "Show a record, its token, and what about it waits for a person", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames)}
+	cmd := &cobra.Command{
+		Use: "get ENTITY ID", Short: "Show a record, its version and its open review items", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record get account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+	}
 	cmd.Flags().StringSliceVar(&fields, "fields", nil, "fields to show")
 	c.CompleteFlag(cmd, "fields", cli.FieldList)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -179,7 +181,7 @@ func recordGet(c *cli.Env) *cobra.Command {
 func (t recordText) write(w io.Writer, e *crm.Entity) {
 	g := cli.Columns("field", "value")
 	g.Add("id", t.Record.ID)
-	g.Add("token", t.Record.Token)
+	g.Add("version", t.Record.Token)
 	for _, f := range e.Fields {
 		if _, ok := t.Record.Fields[f.Name]; ok {
 			g.Add(f.Name, t.Record.Text(f.Name))
@@ -230,15 +232,17 @@ func recordUpdate(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var seen string
 	cmd := &cobra.Command{
-		Use: "update ENTITY ID [FIELD=VALUE...]", Short: "Change fields of a record; FIELD= clears", Args: cli.Want("ENTITY", "ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.Live(cli.FieldArguments(1)),
-		Long: `Change fields of a record; FIELD= clears one. --seen says what its author had
-seen of the record: the token that record get and record list show, at this
-node or another. Without it, what the node shows now counts as seen.`,
-		Example: `  tradepost record update account 01890f3e-7c5a-7d2b-8e4f-0123456789ab phone="+47 22 12 34 56" --seen 1z141z3-1204`,
+		Use: "update ENTITY ID [FIELD=VALUE...]", Short: "Update fields of a record", Args: cli.Want("ENTITY", "ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.Live(cli.FieldArguments(1)),
+		Long: `Update fields of a record. FIELD= clears a field.
+
+--base-version is the version of the record that your edit is based on, as shown by
+"tradepost record get" or "tradepost record list" on any node. It is used to detect
+concurrent edits, and defaults to the current version on this node.`,
+		Example: `  tradepost record update account 01890f3e-7c5a-7d2b-8e4f-0123456789ab phone="+47 22 12 34 56" --base-version 1z141z3-1204`,
 	}
 	in.register(cmd)
 	wait.Register(cmd)
-	cmd.Flags().StringVar(&seen, "seen", "", "token of the record as its author saw it")
+	cmd.Flags().StringVar(&seen, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			it, _, err := api.Get(ctx, args[0], args[1], client.Asked{})
@@ -261,9 +265,12 @@ node or another. Without it, what the node shows now counts as seen.`,
 func recordDelete(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var seen string
-	cmd := &cobra.Command{Use: "delete ENTITY ID", Short: "Delete a record and what it owns", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames)}
+	cmd := &cobra.Command{
+		Use: "delete ENTITY ID", Short: "Delete a record and its child records", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record delete account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+	}
 	wait.Register(cmd)
-	cmd.Flags().StringVar(&seen, "seen", "", "token of the record as its author saw it")
+	cmd.Flags().StringVar(&seen, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := c.Confirm("delete the " + args[0] + " " + args[1]); err != nil {
 			return err
@@ -278,7 +285,8 @@ func recordDelete(c *cli.Env) *cobra.Command {
 func recordRestore(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "restore ENTITY ID", Short: "Bring a deleted record back", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "restore ENTITY ID", Short: "Restore a deleted record", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record restore account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.Restore(ctx, args[0], args[1], w)
@@ -289,23 +297,24 @@ func recordRestore(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// A fieldsFlag is where the fields of an edit come from besides the arguments.
+// A fieldsFlag is the --json flag, an alternative to FIELD=VALUE arguments.
 type fieldsFlag struct{ file string }
 
 func (in *fieldsFlag) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&in.file, "json", "", "read the fields from a JSON object in this file, - for standard input")
+	cmd.Flags().StringVar(&in.file, "json", "", "read fields from this JSON file, or - for standard input")
 }
 
-// fields returns the fields of an edit of the record have, nil for a new one.
+// fields returns the fields of an edit from args or --json. current is the record being edited, or
+// nil for a new record.
 func fields(ctx context.Context, c *cli.Env, cl *client.Client, in *fieldsFlag, entity string, args []string, have *api.Item) (api.Fields, error) {
 	if in.file != "" {
 		if len(args) > 0 {
-			return nil, cli.Usage(args[0], "give the fields as arguments or with --json, not both")
+			return nil, cli.Usage(args[0], "pass fields as arguments or with --json, not both")
 		}
 		return fieldsOfJSON(c, in.file)
 	}
 	if len(args) == 0 {
-		return nil, cli.Usage("FIELD=VALUE", "name at least one field, such as name=Acme, or use --json")
+		return nil, cli.Usage("FIELD=VALUE", "specify at least one field, such as name=Acme, or pass --json")
 	}
 	schema, e, err := entityOf(ctx, cl, entity)
 	if err != nil {
@@ -339,7 +348,7 @@ func fields(ctx context.Context, c *cli.Env, cl *client.Client, in *fieldsFlag, 
 
 func fieldsOfJSON(c *cli.Env, name string) (api.Fields, error) {
 	if strings.HasPrefix(name, "{") {
-		return nil, cli.Usage("--json", "name a file that holds the object, or - to read it from standard input")
+		return nil, cli.Usage("--json", "expected a file name, or - for standard input, not inline JSON")
 	}
 	b, err := cli.Input(c, name, api.MaxBody)
 	if err != nil {
@@ -347,7 +356,7 @@ func fieldsOfJSON(c *cli.Env, name string) (api.Fields, error) {
 	}
 	var raw map[string]json.RawMessage
 	if err := json.Unmarshal(b, &raw); err != nil || raw == nil {
-		return nil, cli.Usage("--json", "%s does not hold a JSON object: %v", name, err)
+		return nil, cli.Usage("--json", "%s does not contain a JSON object: %v", name, err)
 	}
 	out := api.Fields{}
 	for k, v := range raw {
@@ -356,16 +365,16 @@ func fieldsOfJSON(c *cli.Env, name string) (api.Fields, error) {
 	return out, nil
 }
 
-// lookUp returns the one record of a link's target whose field has the value.
+// lookUp returns the ID of the only record of the link's target entity whose field by equals v.
 func lookUp(ctx context.Context, api *client.Client, link, by *crm.Field, v crm.Value) (crm.RecordID, error) {
 	page, _, err := api.Page(ctx, link.Target, client.Query{Filter: by.Name + " == " + query.Literal(v), Limit: 2})
 	switch {
 	case err != nil:
 		return crm.RecordID{}, err
 	case len(page.Items) == 0:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: link.Name, Message: fmt.Sprintf("this node holds no %s whose %s is %q", link.Target, by.Name, v)}
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: link.Name, Message: fmt.Sprintf("this node has no %s with %s %q", link.Target, by.Name, v)}
 	case len(page.Items) > 1:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeInvalid, Item: link.Name, Message: fmt.Sprintf("more than one %s has the %s %q; name the one by its id", link.Target, by.Name, v)}
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeInvalid, Item: link.Name, Message: fmt.Sprintf("more than one %s has %s %q; use the ID instead", link.Target, by.Name, v)}
 	}
 	return crm.ParseRecordID(page.Items[0].ID)
 }

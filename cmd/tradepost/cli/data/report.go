@@ -21,26 +21,28 @@ type reportText struct {
 func reportCommand(c *cli.Env) *cobra.Command {
 	var s api.Summary
 	cmd := &cobra.Command{
-		Use: "report ENTITY", Short: "Group, count and add up records", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames), Annotations: map[string]string{cli.RunsAlone: ""},
-		Long: `Group the records of an entity and count or add them up. A group is a field, or a
-field one link away, with :day, :week, :month, :quarter or :year for dates. A
-measure is count, or sum, avg, min or max of an expression of number fields. Of two
-dates end - begin is the days between them, of two times the seconds.
+		Use: "report ENTITY", Short: "Run and manage reports", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames), Annotations: map[string]string{cli.RunsAlone: ""},
+		Long: `Group the records of an entity and aggregate them.
 
-The table is for reading: numbers have their digits grouped, amounts are rounded to
-the minor unit of their currency. -o json and -o yaml have every number exact.
+A group is a field of the entity or of a linked record. For dates, append :day, :week,
+:month, :quarter or :year. A measure is count, or the sum, avg, min or max of an
+expression of numeric fields. Subtracting two dates gives days, and subtracting two times
+gives seconds.
 
-Amounts of several currencies stand apart, or with --currency all in one: each at the
-exchange rate of the day of its order, invoice or other record. See docs/currencies.md.`,
-		Example: `  tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount)) as revenue'
-  tradepost report order --group order_date:month,shipping_address.country --measure 'count, sum(freight)' --sort -count --limit 20
-  tradepost report opportunity --group stage --measure 'count, sum(amount)' --filter 'close_date >= date("2017-01-01")'
-  tradepost report invoice --group account.name --measure 'sum(total)' --currency EUR`,
+Table output groups digits and rounds amounts to the currency's minor unit. Use -o json or
+-o yaml for exact numbers.
+
+Amounts in different currencies are reported separately. With --currency, each amount is
+converted at the exchange rate on the date of its order, invoice or other record. See
+docs/currencies.md.`,
+		Example: `  tradepost report opportunity --group stage --measure 'count, sum(amount)'
+  tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount)) as revenue'
+  tradepost report invoice --group invoice_date:month,account.name --measure 'sum(total)' --currency EUR`,
 	}
 	reportFlags(c, cmd, &s)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("limit") && s.Limit < 1 {
-			return cli.Usage("--limit", "%d is not 1 or more", s.Limit)
+			return cli.Usage("--limit", "must be at least 1, got %d", s.Limit)
 		}
 		cl, err := c.Client()
 		if err != nil {
@@ -53,17 +55,17 @@ exchange rate of the day of its order, invoice or other record. See docs/currenc
 	return cmd
 }
 
-// reportFlags are those that say what a report computes.
+// reportFlags adds the flags that define a report to cmd.
 func reportFlags(c *cli.Env, cmd *cobra.Command, s *api.Summary) {
 	f := cmd.Flags()
 	f.StringVar(&s.Group, "group", "", "fields to group by, such as account.name,order_date:month")
-	f.StringVar(&s.Measure, "measure", "count", "what to compute, such as 'count, sum(amount) as total'")
-	f.StringVar(&s.Filter, "filter", "", "which records")
-	f.StringVar(&s.Period, "period", "", "a time around today, such as close_date:this_month, order_date:last_12_months or due_date:past")
-	f.StringVar(&s.Sort, "sort", "", "columns to sort by, a minus before those that descend")
-	f.IntVar(&s.Limit, "limit", 0, "rows at most (default: as many as the node allows)")
-	f.StringVar(&s.Currency, "currency", "", "show all amounts in this currency, such as EUR, or own for the organisation's")
-	f.StringVar(&s.RateDate, "rate-date", "", "the date whose exchange rate counts, such as due_date (default: the first date of the record, or of its document)")
+	f.StringVar(&s.Measure, "measure", "count", "aggregates to compute, such as 'count, sum(amount) as total'")
+	f.StringVar(&s.Filter, "filter", "", "filter expression")
+	f.StringVar(&s.Period, "period", "", "date range relative to today, such as close_date:this_month, order_date:last_12_months or due_date:past")
+	f.StringVar(&s.Sort, "sort", "", "columns to sort by; prefix a column with - for descending order")
+	f.IntVar(&s.Limit, "limit", 0, "maximum number of rows (default: the node's limit)")
+	f.StringVar(&s.Currency, "currency", "", `convert amounts to this currency, such as EUR, or "own" for the company currency`)
+	f.StringVar(&s.RateDate, "rate-date", "", "date field that selects the exchange rate, such as due_date (default: the first date field of the record or its document)")
 	c.CompleteFlag(cmd, "group", cli.FieldList)
 }
 
@@ -73,13 +75,13 @@ func showReport(ctx context.Context, c *cli.Env, cl *client.Client, s api.Summar
 		return err
 	}
 	if r.Omitted > 0 {
-		c.Note("%d further rows are only in the total: give a --filter, or group more coarsely", r.Omitted)
+		c.Note("%d more rows are included only in the total; pass --filter or use fewer groups", r.Omitted)
 	}
 	if r.Mixed > 0 {
-		c.Note("%d records were left out: their amounts are of different currencies", r.Mixed)
+		c.Note("%d records were excluded: their amounts are in different currencies", r.Mixed)
 	}
 	for _, u := range r.Unrated {
-		c.Note("%d records were left out: %s", u.Records, whyUnrated(u, r.RateDate))
+		c.Note("%d records were excluded: %s", u.Records, whyUnrated(u, r.RateDate))
 	}
 	return c.Print(reportText{cli.SchemaVersion, r}, reportGrid(r).Render)
 }
@@ -87,14 +89,14 @@ func showReport(ctx context.Context, c *cli.Env, cl *client.Client, s api.Summar
 func whyUnrated(u api.UnratedText, date string) string {
 	switch {
 	case u.Currency == "":
-		return "their amounts state no currency"
+		return "their amounts have no currency"
 	case u.First == "":
-		return "their amounts are in " + u.Currency + ", and they have no " + date + " whose exchange rate would count"
+		return "their amounts are in " + u.Currency + ", and they have no " + date + " to select an exchange rate"
 	}
-	return "there is no exchange rate of " + u.Currency + " for their " + date + ", from " + u.First + " to " + u.Last
+	return "there is no " + u.Currency + " exchange rate for their " + date + ", from " + u.First + " to " + u.Last
 }
 
-// reportGrid shows a report with its totals below.
+// reportGrid returns a report as a table with a totals row.
 func reportGrid(r api.ReportText) *cli.Grid {
 	var names []string
 	for _, col := range r.Columns {
@@ -115,8 +117,8 @@ func reportGrid(r api.ReportText) *cli.Grid {
 	return g
 }
 
-// totalCells returns the last line of a report, none where nothing can be added
-// up, as amounts of several currencies.
+// totalCells returns the totals row of a report, or nil if nothing can be totaled, as with amounts in
+// different currencies.
 func totalCells(r api.ReportText) []string {
 	var line []string
 	for _, v := range reportCells(r.Columns, r.Totals) {
@@ -157,7 +159,7 @@ func numeric(col api.ColumnText) bool {
 	return col.Kind == crm.Integer.String() || col.Kind == crm.Decimal.String()
 }
 
-// bucketText shortens the first day of a bucket to what names the bucket.
+// bucketText shortens the first day of a month or year bucket to 2026-01 or 2026.
 func bucketText(bucket, day string) string {
 	switch {
 	case len(day) != len("2006-01-02"):

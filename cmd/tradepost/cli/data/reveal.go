@@ -18,12 +18,12 @@ type revealedText struct {
 func recordReveal(c *cli.Env) *cobra.Command {
 	var why string
 	cmd := &cobra.Command{
-		Use: "reveal ENTITY ID FIELD", Short: "Show what is sealed in a field of a record", Args: cli.Want("ENTITY", "ID", "FIELD"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Show what is sealed in a field of a record, if your role lets you reveal it. It is on
-record that you have seen it, and why, before it is shown.`,
+		Use: "reveal ENTITY ID FIELD", Short: "Show the value of an encrypted field", Args: cli.Want("ENTITY", "ID", "FIELD"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Long: `Decrypt and print an encrypted field of a record. Your role needs the reveal permission.
+The access and your reason are written to the audit log before the value is shown.`,
 		Example: `  tradepost record reveal contact 0197a3c4-0000-7000-8000-000000000001 national_id --reason "passport check, case 4711"`,
 	}
-	cmd.Flags().StringVar(&why, "reason", "", "why you have to see it")
+	cmd.Flags().StringVar(&why, "reason", "", "reason to record in the audit log (required)")
 	if err := cmd.MarkFlagRequired("reason"); err != nil {
 		panic(err)
 	}

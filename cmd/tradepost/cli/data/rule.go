@@ -16,28 +16,29 @@ import (
 )
 
 func ruleCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "rule", Short: "What the business demands of its records",
-		Long: `What the business demands of its records: conditions that must hold, fields that
-must be filled, defaults and computed fields. docs/rules.md tells how to write
-one. Only a master changes rules; they travel to every branch.`},
+	return cli.Grouped(&cobra.Command{Use: "rule", Short: "Manage validation, default and computed-field rules",
+		Long: `Manage business rules: validations, required fields, defaults and computed fields. See
+docs/rules.md for the syntax.
+
+Rules can be changed only on a master. They replicate to every branch.`},
 		ruleAdd(c), ruleList(c), ruleShow(c), ruleEdit(c), ruleTest(c), ruleApply(c), ruleRemove(c))
 }
 
-// A ruleFlags is what a rule says, as flags named like the fields of its record.
+// ruleFlags holds the flags that set the fields of a rule record.
 type ruleFlags struct{ entity, kind, field, expression, message string }
 
 func (r *ruleFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&r.entity, "entity", "", "whose records it is about")
-	f.StringVar(&r.kind, "kind", string(crm.RuleValidation), "validation, required, move, default or computed")
-	f.StringVar(&r.field, "field", "", "which field it is about")
-	f.StringVar(&r.expression, "expression", "", "the condition, or the value for default and computed")
-	f.StringVar(&r.message, "message", "", "what to tell who breaks it")
+	f.StringVar(&r.entity, "entity", "", "entity that the rule applies to")
+	f.StringVar(&r.kind, "kind", string(crm.RuleValidation), "kind of rule: validation, required, move, default or computed")
+	f.StringVar(&r.field, "field", "", "field that the rule applies to")
+	f.StringVar(&r.expression, "expression", "", "condition to check, or the value of a default or computed field")
+	f.StringVar(&r.message, "message", "", "error message to show when the rule is violated")
 	c.CompleteFlag(cmd, "entity", cli.EntityNames)
 	cli.Complete(cmd, "kind", "validation", "required", "move", "default", "computed")
 }
 
-// given returns the fields whose flags were used.
+// changedFields returns the fields whose flags were set.
 func (r *ruleFlags) given(cmd *cobra.Command) api.Fields {
 	out := api.Fields{}
 	for name, value := range map[string]string{"entity": r.entity, "kind": r.kind, "field": r.field, "expression": r.expression, "message": r.message} {
@@ -52,16 +53,16 @@ func ruleAdd(c *cli.Env) *cobra.Command {
 	var rule ruleFlags
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "add NAME", Short: "Add a rule, which is in force at once", Args: cli.Want("NAME"),
-		Example: `  tradepost rule add "won with amount" --entity opportunity --field amount \
-    --expression 'stage != "Closed Won" || amount > 0' --message "A sale that is won has an amount"
-  tradepost rule add "why lost" --entity opportunity --kind required --field lost_reason --expression 'stage == "Closed Lost"'`,
+		Use: "add NAME", Short: "Add and activate a rule", Args: cli.Want("NAME"),
+		Example: `  tradepost schema rule add "won with amount" --entity opportunity --field amount \
+    --expression 'stage != "Closed Won" || amount > 0' --message "A won opportunity needs an amount"
+  tradepost schema rule add "lost reason required" --entity opportunity --kind required --field lost_reason --expression 'stage == "Closed Lost"'`,
 	}
 	rule.register(c, cmd)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if rule.entity == "" || rule.expression == "" {
-			return cli.Usage("rule add", "--entity and --expression say what the rule is")
+			return cli.Usage("rule add", "--entity and --expression are required")
 		}
 		fields := rule.given(cmd)
 		fields["name"], fields["kind"], fields["active"] = args[0], rule.kind, true
@@ -74,8 +75,11 @@ func ruleAdd(c *cli.Env) *cobra.Command {
 
 func ruleList(c *cli.Env) *cobra.Command {
 	var entity string
-	cmd := &cobra.Command{Use: "list", Short: "List the rules", Args: cli.Want()}
-	cmd.Flags().StringVar(&entity, "entity", "", "only those about its records")
+	cmd := &cobra.Command{
+		Use: "list", Short: "List rules", Args: cli.Want(),
+		Example: `  tradepost schema rule list --entity opportunity`,
+	}
+	cmd.Flags().StringVar(&entity, "entity", "", "filter by entity")
 	c.CompleteFlag(cmd, "entity", cli.EntityNames)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
@@ -98,36 +102,38 @@ func ruleList(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// ruleNamed finds a rule by its name.
+// findRule returns the rule with the given name.
 func ruleNamed(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
 	page, _, err := cl.Page(ctx, "rule", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err != nil {
 		return api.Item{}, err
 	}
 	if len(page.Items) == 0 {
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such rule; tradepost rule list shows them"}
+		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such rule; run `tradepost schema rule list`"}
 	}
 	return page.Items[0], nil
 }
 
 func ruleShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show NAME", Short: "Show a rule", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")), RunE: func(cmd *cobra.Command, args []string) error {
-		api, err := c.Client()
-		if err != nil {
-			return err
-		}
-		it, err := ruleNamed(cmd.Context(), api, args[0])
-		if err != nil {
-			return err
-		}
-		return c.Print(cli.One(it), func(w io.Writer) {
-			for _, f := range []string{"name", "entity", "kind", "field", "expression", "message", "active", "updated_at", "updated_by"} {
-				if text := it.Text(f); text != "" {
-					fmt.Fprintf(w, "%-11s %s\n", f, cli.Cell(text))
-				}
+	return &cobra.Command{Use: "show NAME", Short: "Show a rule", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
+		Example: `  tradepost schema rule show "won with amount"`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
 			}
-		})
-	}}
+			it, err := ruleNamed(cmd.Context(), api, args[0])
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.One(it), func(w io.Writer) {
+				for _, f := range []string{"name", "entity", "kind", "field", "expression", "message", "active", "updated_at", "updated_by"} {
+					if text := it.Text(f); text != "" {
+						fmt.Fprintf(w, "%-11s %s\n", f, cli.Cell(text))
+					}
+				}
+			})
+		}}
 }
 
 func ruleEdit(c *cli.Env) *cobra.Command {
@@ -135,11 +141,11 @@ func ruleEdit(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var active bool
 	cmd := &cobra.Command{
-		Use: "edit NAME", Short: "Change a rule, or switch it off", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
-		Example: `  tradepost rule edit "won with amount" --active=false`,
+		Use: "edit NAME", Short: "Edit or deactivate a rule", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
+		Example: `  tradepost schema rule edit "won with amount" --active=false`,
 	}
 	rule.register(c, cmd)
-	cmd.Flags().BoolVar(&active, "active", true, "whether it is in force")
+	cmd.Flags().BoolVar(&active, "active", true, "whether the rule is enforced")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := rule.given(cmd)
@@ -147,7 +153,7 @@ func ruleEdit(c *cli.Env) *cobra.Command {
 			fields["active"] = active
 		}
 		if len(fields) == 0 {
-			return cli.Usage("rule edit", "say what to change, as --expression or --active=false")
+			return cli.Usage("rule edit", "nothing to change; pass a flag such as --expression or --active=false")
 		}
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 			it, err := ruleNamed(ctx, api, args[0])
@@ -162,7 +168,10 @@ func ruleEdit(c *cli.Env) *cobra.Command {
 
 func ruleRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "remove NAME", Short: "Remove a rule", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name"))}
+	cmd := &cobra.Command{
+		Use: "remove NAME", Short: "Remove a rule", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
+		Example: `  tradepost schema rule remove "won with amount"`,
+	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
@@ -180,15 +189,17 @@ func ruleTest(c *cli.Env) *cobra.Command {
 	var rule ruleFlags
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "test [NAME]", Short: "Ask the records that are there how many would break a rule", Args: cli.Want("[NAME]"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
-		Long: `Ask the records of the node how many would break a rule, and show the first of
-them. It takes a rule by its name, or one that is not made yet by the flags that
-rule add takes; both together test a change. Nothing is changed.`,
-		Example: `  tradepost rule test "won with amount"
-  tradepost rule test --entity opportunity --expression 'close_date != null'`,
+		Use: "test [NAME]", Short: "Test a rule against existing records", Args: cli.Want("[NAME]"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
+		Long: `Count the records on this node that violate a rule, and show some examples. No records are
+changed.
+
+Pass NAME to test an existing rule, the flags of "tradepost schema rule add" to test a new
+rule, or both to test a change to a rule.`,
+		Example: `  tradepost schema rule test "won with amount"
+  tradepost schema rule test --entity opportunity --expression 'close_date != null'`,
 	}
 	rule.register(c, cmd)
-	cli.DetailedFlag(cmd, &detailed, "a record breaks the rule")
+	cli.DetailedFlag(cmd, &detailed, "any record violates the rule")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -208,7 +219,7 @@ rule add takes; both together test a change. Nothing is changed.`,
 			}
 		}
 		if t.Entity == "" || t.Expression == "" {
-			return cli.Usage("rule test", "name a rule, or say with --entity and --expression what to test")
+			return cli.Usage("rule test", "pass a rule name, or --entity and --expression")
 		}
 		trial, err := cl.TestRule(cmd.Context(), t)
 		if err != nil {
@@ -224,9 +235,10 @@ rule add takes; both together test a change. Nothing is changed.`,
 
 func ruleApply(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "apply NAME", Short: "Work out a computed field of the records that are there", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
-		Long: `Work out a computed field of the records that are there. Without it each gets
-its value with its next edit. If it is broken off, run it again.`,
+		Use: "apply NAME", Short: "Recalculate a computed field for existing records", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("rule", "name")),
+		Example: `  tradepost schema rule apply "weighted amount"`,
+		Long: `Recalculate a computed field for all existing records. Otherwise, each record gets the new
+value the next time it is edited. If the command is interrupted, run it again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cl, err := c.Client()
 			if err != nil {
@@ -241,9 +253,9 @@ its value with its next edit. If it is broken off, run it again.`,
 				done = api.RuleApplied{Checked: done.Checked + page.Checked, Changed: done.Changed + page.Changed, Kept: done.Kept + page.Kept, Next: page.Next}
 			}
 			return c.Print(cli.One(done), func(w io.Writer) {
-				fmt.Fprintf(w, "%d of %d records had another value\n", done.Changed, done.Checked)
+				fmt.Fprintf(w, "updated %d of %d records\n", done.Changed, done.Checked)
 				if done.Kept > 0 {
-					fmt.Fprintf(w, "%d keep theirs, because with the new one they would break a rule\n", done.Kept)
+					fmt.Fprintf(w, "skipped %d whose new value would violate a rule\n", done.Kept)
 				}
 			})
 		},
@@ -251,9 +263,9 @@ its value with its next edit. If it is broken off, run it again.`,
 }
 
 func tellTrial(w io.Writer, t api.RuleText, trial api.RuleTrial) {
-	what := "break the rule"
+	what := "violate the rule"
 	if t.Kind == string(crm.RuleDefault) || t.Kind == string(crm.RuleComputed) {
-		what = "would get another value"
+		what = "would get a different value"
 	}
 	fmt.Fprintf(w, "%d of %d %s records %s\n", trial.Broken, trial.Checked, strings.ReplaceAll(t.Entity, "_", " "), what)
 	if len(trial.Examples) == 0 {

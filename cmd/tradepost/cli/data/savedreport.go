@@ -14,7 +14,8 @@ import (
 
 func reportList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Your saved reports and the shared ones", Args: cli.Want(),
+		Use: "list", Short: "List your saved reports and shared reports", Args: cli.Want(),
+		Example: `  tradepost report list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -24,7 +25,7 @@ func reportList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("name", "by", "shared", "entity", "group", "measure", "period", "filter")
+			g := cli.Columns("name", "owner", "shared", "entity", "group", "measure", "period", "filter")
 			for _, r := range reports {
 				shared := ""
 				if r.Shared {
@@ -42,14 +43,14 @@ func reportSave(c *cli.Env) *cobra.Command {
 	var r api.SavedReport
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "save ENTITY NAME", Short: "Keep a report under a name; one of yours that has it is replaced", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)' --filter 'stage == "Closed Won"' --period close_date:last_12_months --shown line --shared`,
+		Use: "save ENTITY NAME", Short: "Save a report, replacing your report of the same name", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)' --filter 'stage == "Closed Won"' --period close_date:last_12_months --display line --shared`,
 	}
 	reportFlags(c, cmd, &s)
 	f := cmd.Flags()
-	f.StringVar(&r.Shown, "shown", "table", "how the app shows it: table, pivot, bars, line, funnel, map or number")
-	f.BoolVar(&r.Shared, "shared", false, "everybody sees it")
-	f.StringVar(&r.Description, "description", "", "what it is for")
+	f.StringVar(&r.Shown, "display", "table", "chart type in the web app: table, pivot, bars, line, funnel, map or number")
+	f.BoolVar(&r.Shared, "shared", false, "share the report with all users")
+	f.StringVar(&r.Description, "description", "", "description of the report")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Entity, r.Name = args[0], args[1]
@@ -64,12 +65,12 @@ func reportSave(c *cli.Env) *cobra.Command {
 func reportRun(c *cli.Env) *cobra.Command {
 	var format, language string
 	cmd := &cobra.Command{
-		Use: "run NAME", Short: "Show a saved report, or write it into a file", Args: cli.Want("NAME"),
+		Use: "run NAME", Short: "Run a saved report, or export it as CSV or PDF", Args: cli.Want("NAME"),
 		Example: `  tradepost report run "Revenue by month"
   tradepost report run "Revenue by month" --format pdf --language fr >revenue.pdf`,
 	}
-	cmd.Flags().StringVar(&format, "format", "", "write a file to standard output: csv or pdf")
-	cmd.Flags().StringVar(&language, "language", "", "of the file: en, fr, es or sk")
+	cmd.Flags().StringVar(&format, "format", "", "write the report to standard output in this format: csv or pdf")
+	cmd.Flags().StringVar(&language, "language", "", "language of the exported file: en, fr, es or sk")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -91,7 +92,10 @@ func reportRun(c *cli.Env) *cobra.Command {
 
 func reportRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "remove NAME", Short: "Forget a saved report; the records stay", Args: cli.Want("NAME")}
+	cmd := &cobra.Command{
+		Use: "remove NAME", Short: "Remove a saved report", Args: cli.Want("NAME"),
+		Example: `  tradepost report remove "Revenue by month"`,
+	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
@@ -105,7 +109,7 @@ func reportRemove(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// findReport returns the saved report that a name or an id stands for.
+// findReport returns the saved report with the given name or ID.
 func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedReport, error) {
 	reports, err := cl.SavedReports(ctx)
 	var known []string
@@ -116,7 +120,7 @@ func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedR
 		known = append(known, r.Name)
 	}
 	if err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "there is no saved report of this name that you see" + query.Suggest(name, known)}
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved report" + query.Suggest(name, known)}
 	}
 	return api.SavedReport{}, err
 }

@@ -8,26 +8,26 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// maxHits is how many records a node names at most.
+// maxHits is the maximum number of search results that a node returns.
 const maxHits = 100
 
 func searchCommand(c *cli.Env) *cobra.Command {
 	var entities []string
 	var limit int
 	cmd := &cobra.Command{
-		Use: "search WORD...", Short: "Find records by words or a telephone number", Args: cli.Want("WORD..."),
-		Long: `Find records in which each word begins some word of a name, a number, a note or
-another searchable field. Accents do not matter, nor how a telephone number is
-written. Where nothing is found, one letter of a word may be wrong.`,
+		Use: "search WORD...", Short: "Search records by text or phone number", Args: cli.Want("WORD..."),
+		Long: `Search names, numbers, notes and other searchable fields. Each WORD must match the
+beginning of a word in the record. Accents and phone number formatting are ignored. If
+nothing matches, the search allows one wrong letter in a word.`,
 		Example: `  tradepost search hausler --entity account,contact
   tradepost search 020 7946 0199`,
 	}
-	cmd.Flags().StringSliceVar(&entities, "entity", nil, "entities to look in (default: all)")
-	cmd.Flags().IntVar(&limit, "limit", 20, "records at most, up to 100")
+	cmd.Flags().StringSliceVar(&entities, "entity", nil, "entities to search (default: all)")
+	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of results, at most 100")
 	c.CompleteFlag(cmd, "entity", cli.EntityNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 1 || limit > maxHits {
-			return cli.Usage("--limit", "%d is not from 1 to %d", limit, maxHits)
+			return cli.Usage("--limit", "must be between 1 and %[2]d, got %[1]d", limit, maxHits)
 		}
 		api, err := c.Client()
 		if err != nil {

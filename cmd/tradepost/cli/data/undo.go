@@ -20,31 +20,33 @@ func undoCommand(c *cli.Env) *cobra.Command {
 	var dry bool
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "undo [NODE SEQ]", Short: "Take an edit back", Args: cli.Want("[NODE]", "[SEQ]"),
-		Long: `Take your last edit back, or the one that NODE and SEQ name, as the answer to it and
-record history do. Fields get the values that they had, what was made is deleted, and
-what was deleted comes back. What somebody has changed since stays as it is, and is
-listed. An undo is an edit: a second one makes the first edit again.`,
+		Use: "undo [NODE SEQ]", Short: "Undo an edit", Args: cli.Want("[NODE]", "[SEQ]"),
+		Long: `Undo your last edit, or the edit identified by NODE and SEQ. Both appear in the output of
+an edit and in "tradepost record history".
+
+Fields get their previous values, created records are deleted, and deleted records are
+restored. Anything that was changed since is skipped and listed. An undo is itself an
+edit, so undoing it reapplies the original edit.`,
 		Example: `  tradepost undo --dry-run
   tradepost undo 3 1207`,
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would be reverted without changing any records")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t := api.UndoText{DryRun: dry}
 		if len(args) == 1 {
-			return cli.Usage(args[0], "name both the node and the seq of the edit")
+			return cli.Usage(args[0], "pass both NODE and SEQ, or neither")
 		}
 		if len(args) == 2 {
-			node, err := strconv.ParseUint(args[0], 10, 32)
+			node, err := cli.ResolveNode(cmd.Context(), c, args[0])
 			if err != nil {
-				return cli.Usage(args[0], "want the number of a node")
+				return err
 			}
 			seq, err := strconv.ParseUint(args[1], 10, 63)
 			if err != nil || node == 0 || seq == 0 {
-				return cli.Usage(args[1], "want the seq of an edit")
+				return cli.Usage(args[1], "NODE and SEQ must be positive numbers; see `tradepost record history`")
 			}
-			t.Node, t.Seq = crm.NodeID(node), crm.Seq(seq)
+			t.Node, t.Seq = node, crm.Seq(seq)
 		}
 		w, err := wait.Time(c.Timeout)
 		if err != nil {
@@ -67,37 +69,37 @@ listed. An undo is an edit: a second one makes the first edit again.`,
 	return cmd
 }
 
-// undoneText is what an undo prints.
+// undoneText is the output of "tradepost undo".
 type undoneText struct {
 	SchemaVersion int  `json:"schema_version"`
 	DryRun        bool `json:"dry_run"`
 	api.Undone
 }
 
-// maxBackShown bounds the records that an undo names to people.
+// maxRevertedRows limits the number of reverted records in table output.
 const maxBackShown = 20
 
 func (t undoneText) write(w io.Writer) {
 	if t.Seq != 0 {
-		fmt.Fprintf(w, "the edit of %s at %s (node %d, seq %d)\n", cli.Cell(t.By), t.At.Local().Format(time.DateTime), t.Node, t.Seq)
+		fmt.Fprintf(w, "edit by %s at %s (node %d, seq %d)\n", cli.Cell(t.By), t.At.Local().Format(time.DateTime), t.Node, t.Seq)
 	}
-	verb := "put back"
+	verb := "reverted"
 	if t.DryRun {
-		verb = "would be put back"
+		verb = "would be reverted"
 	}
-	fmt.Fprintf(w, "%s %s, %s left alone\n", cli.Count(len(t.Back), "record"), verb, cli.Count(len(t.Left), "thing"))
+	fmt.Fprintf(w, "%s %s, %s skipped\n", cli.Count(len(t.Back), "record"), verb, cli.Count(len(t.Left), "change"))
 	if len(t.Back) > 0 {
-		g := cli.Columns("back", "title", "what", "id")
+		g := cli.Columns("reverted", "title", "changes", "id")
 		for _, b := range t.Back[:min(len(t.Back), maxBackShown)] {
 			g.Add(b.Entity, b.Title, doneBy(b.Ops), b.Record)
 		}
 		g.Render(w)
 	}
 	if more := len(t.Back) - maxBackShown; more > 0 {
-		fmt.Fprintf(w, "and %d more; -o json shows all\n", more)
+		fmt.Fprintf(w, "and %d more; pass -o json to see all\n", more)
 	}
 	if len(t.Left) > 0 {
-		g := cli.Columns("left", "title", "field", "id", "why")
+		g := cli.Columns("skipped", "title", "field", "id", "reason")
 		g.Whole = true
 		for _, l := range t.Left {
 			g.Add(l.Entity, l.Title, l.Field, l.Record, l.Message)
@@ -106,8 +108,7 @@ func (t undoneText) write(w io.Writer) {
 	}
 }
 
-// doneBy says what ops do to a record: the fields that they change, or deleted, restored
-// or merged.
+// summarizeOps lists the fields that ops change, or "deleted", "restored" or "merged".
 func doneBy(ops []crm.OpText) string {
 	var what []string
 	for _, op := range ops {

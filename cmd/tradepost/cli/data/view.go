@@ -14,15 +14,16 @@ import (
 
 func viewCommand(c *cli.Env) *cobra.Command {
 	return cli.Grouped(&cobra.Command{
-		Use: "view", Short: "Lists kept under a name",
-		Long: `Keep a list under a name: record list ENTITY --view NAME shows it again. A view is
-yours, or everybody's with --shared. Nobody else sees yours but an administrator.`,
+		Use: "view", Short: "Manage saved views",
+		Long: `Manage saved views. To show a view, run "tradepost record list ENTITY --view NAME". A view
+is visible only to you and to administrators, unless you save it with --shared.`,
 	}, viewList(c), viewSave(c), viewRemove(c))
 }
 
 func viewList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list [ENTITY]", Short: "Your views and the shared ones", Args: cli.Want("[ENTITY]"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "list [ENTITY]", Short: "List your views and shared views", Args: cli.Want("[ENTITY]"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record view list opportunity`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -32,7 +33,7 @@ func viewList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("entity", "name", "by", "shared", "filter", "columns", "sort", "group")
+			g := cli.Columns("entity", "name", "owner", "shared", "filter", "columns", "sort", "group")
 			for _, v := range views {
 				shared := ""
 				if v.Shared {
@@ -49,15 +50,15 @@ func viewSave(c *cli.Env) *cobra.Command {
 	var v api.View
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "save ENTITY NAME", Short: "Keep a list under a name; one of that name is replaced", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Example: `  tradepost view save opportunity "Closing soon" --filter 'probability >= 0.5' --fields name,amount,close_date --sort close_date --group stage --shared`,
+		Use: "save ENTITY NAME", Short: "Save a view, replacing any view of the same name", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record view save opportunity "Closing soon" --filter 'probability >= 0.5' --fields name,amount,close_date --sort close_date --group stage --shared`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&v.Filter, "filter", "", "which records")
-	f.StringVar(&v.Fields, "fields", "", "columns, such as name,stage")
-	f.StringVar(&v.Sort, "sort", "", "fields to sort by, a minus before those that descend")
-	f.StringVar(&v.Group, "group", "", "field by whose values the records stand together")
-	f.BoolVar(&v.Shared, "shared", false, "everybody sees it")
+	f.StringVar(&v.Filter, "filter", "", "filter expression")
+	f.StringVar(&v.Fields, "fields", "", "columns to show, such as name,stage")
+	f.StringVar(&v.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
+	f.StringVar(&v.Group, "group", "", "field to group by")
+	f.BoolVar(&v.Shared, "shared", false, "share the view with all users")
 	c.CompleteFlag(cmd, "fields", cli.FieldList)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -71,7 +72,10 @@ func viewSave(c *cli.Env) *cobra.Command {
 
 func viewRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "remove ENTITY NAME", Short: "Forget a view; the records stay", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames)}
+	cmd := &cobra.Command{
+		Use: "remove ENTITY NAME", Short: "Remove a saved view", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record view remove opportunity "Closing soon"`,
+	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
@@ -85,7 +89,7 @@ func viewRemove(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// findView returns the view that a name or an id stands for.
+// findView returns the saved view with the given name or ID.
 func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
 	views, err := cl.Views(ctx, entity)
 	var known []string
@@ -96,7 +100,7 @@ func findView(ctx context.Context, cl *client.Client, entity, name string) (api.
 		known = append(known, v.Name)
 	}
 	if err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "you have no such view of " + entity + query.Suggest(name, known)}
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved view for " + entity + query.Suggest(name, known)}
 	}
 	return api.View{}, err
 }
@@ -104,7 +108,8 @@ func findView(ctx context.Context, cl *client.Client, entity, name string) (api.
 func favouriteCommand(c *cli.Env) *cobra.Command {
 	var add, remove cli.WaitFlag
 	adding := &cobra.Command{
-		Use: "add ENTITY ID", Short: "Keep a record at hand", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "add ENTITY ID", Short: "Add a record to your favorites", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record favorite add account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.Edit(c, cmd, &add, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.AddFavourite(ctx, args[0], args[1], w)
@@ -112,7 +117,8 @@ func favouriteCommand(c *cli.Env) *cobra.Command {
 		},
 	}
 	removing := &cobra.Command{
-		Use: "remove ID", Short: "Make a record no favourite any more", Args: cli.Want("ID"),
+		Use: "remove ID", Short: "Remove a record from your favorites", Args: cli.Want("ID"),
+		Example: `  tradepost record favorite remove 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.Edit(c, cmd, &remove, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
 				return api.RemoveFavourite(ctx, args[0], w)
@@ -122,7 +128,8 @@ func favouriteCommand(c *cli.Env) *cobra.Command {
 	add.Register(adding)
 	remove.Register(removing)
 	listing := &cobra.Command{
-		Use: "list", Short: "Your favourites", Args: cli.Want(),
+		Use: "list", Short: "List your favorites", Args: cli.Want(),
+		Example: `  tradepost record favorite list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -139,17 +146,18 @@ func favouriteCommand(c *cli.Env) *cobra.Command {
 			return c.Print(cli.List(hits), g.Render)
 		},
 	}
-	return cli.Grouped(&cobra.Command{Use: "favourite", Short: "Records that you want at hand"}, listing, adding, removing)
+	return cli.Grouped(&cobra.Command{Use: "favorite", Short: "Manage your favorite records"}, listing, adding, removing)
 }
 
 func tagCommand(c *cli.Env) *cobra.Command {
 	var field string
 	cmd := &cobra.Command{
-		Use: "list ENTITY", Short: "Tags in use, the most frequent first", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Show which tags the records of an entity have, and how many records have each.
-record update and mass update change them.`,
+		Use: "list ENTITY", Short: "List the tags in use, most frequent first", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Example: `  tradepost record tag list account`,
+		Long: `List the tags of an entity's records and how many records have each tag. To change tags,
+use "tradepost record update" or "tradepost record mass update".`,
 	}
-	cmd.Flags().StringVar(&field, "field", "tags", "another field that holds a set")
+	cmd.Flags().StringVar(&field, "field", "tags", "set field whose values to count")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -166,5 +174,5 @@ record update and mass update change them.`,
 		}
 		return c.Print(cli.List(tags), g.Render)
 	}
-	return cli.Grouped(&cobra.Command{Use: "tag", Short: "Tags of records"}, cmd)
+	return cli.Grouped(&cobra.Command{Use: "tag", Short: "Inspect record tags"}, cmd)
 }

@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/contexts"
+)
+
+// ContextCommand returns "tradepost context".
+func ContextCommand(c *Env) *cobra.Command {
+	return Grouped(&cobra.Command{
+		Use: "context", Short: "Manage saved connections to nodes",
+		Long: `Save connections to nodes and switch between them. A context is a name for an address
+and a token file. Commands use the current context unless a flag or an environment
+variable selects another node. A context's token is never sent to a different --addr.
+
+Contexts are stored in tradepost/contexts.yaml in your configuration directory, or in
+the file that TRADEPOST_CONTEXTS_FILE names.`,
+	}, contextList(c), contextAdd(c), contextUse(c), contextRemove(c))
+}
+
+type contextRow struct {
+	contexts.Context
+	Current bool `json:"current"`
+}
+
+func contextList(c *Env) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List the saved contexts", Args: Want(),
+		Example: `  tradepost context list`,
+		RunE: func(*cobra.Command, []string) error {
+			f, err := contexts.Load(c.ContextsFile())
+			if err != nil {
+				return err
+			}
+			var rows []contextRow
+			g := Columns("current", "name", "address", "token file")
+			g.Whole = true
+			for _, x := range f.Contexts {
+				rows = append(rows, contextRow{x, x.Name == f.Current})
+				g.Add(map[bool]string{true: "*"}[x.Name == f.Current], x.Name, x.Addr, x.TokenFile)
+			}
+			return c.Print(List(rows), g.Render)
+		}}
+}
+
+func contextAdd(c *Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add NAME --addr URL", Short: "Save an address and a token file as a context", Args: Want("NAME"),
+		Long: `Save the values of --addr and --token-file as a context. Only the path of the token
+file is stored. The current context changes only with --use.`,
+		Example: `  tradepost context add lisbon --addr https://lisbon.example.com --token-file lisbon.token --use`,
+	}
+	use := cmd.Flags().Bool("use", false, "also make it the current context")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !cmd.Flags().Changed("addr") {
+			return Usage("--addr", "specify the address of the node, such as --addr https://crm.example.com")
+		}
+		added := contexts.Context{Name: args[0], Addr: c.Addr}
+		if cmd.Flags().Changed("token-file") { // TRADEPOST_TOKEN_FILE may belong to another node
+			added.TokenFile = c.TokenFile
+		}
+		if _, err := c.token(target{tokenFile: added.TokenFile}); err != nil {
+			return err
+		}
+		path := c.ContextsFile()
+		f, err := contexts.Load(path)
+		if err != nil {
+			return err
+		}
+		if _, err := f.Get(added.Name); err == nil {
+			return &crm.Error{Code: crm.CodeExists, Item: added.Name, Message: "the context already exists; choose another name, or run `tradepost context remove` first"}
+		}
+		if err := contexts.Add(path, added); err != nil {
+			return err
+		}
+		if *use {
+			if err := useContext(c, added.Name); err != nil {
+				return err
+			}
+		}
+		return PrintDone(c, "added context", added.Name)
+	}
+	return cmd
+}
+
+func contextUse(c *Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "use NAME", Short: "Set the current context", Args: Want("NAME"), ValidArgsFunction: c.completeContexts,
+		Example: `  tradepost context use lisbon`,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if err := useContext(c, args[0]); err != nil {
+				return err
+			}
+			return PrintDone(c, "switched to context", args[0])
+		},
+	}
+}
+
+// useContext sets the current context, and warns if the environment overrides it.
+func useContext(c *Env, name string) error {
+	if err := contexts.Use(c.ContextsFile(), name); err != nil {
+		return err
+	}
+	override := ""
+	for _, variable := range []string{"TRADEPOST_ADDR", "TRADEPOST_CONTEXT", "TRADEPOST_TOKEN_FILE"} {
+		if value, _ := c.Lookup(variable); value != "" {
+			override = cmp.Or(override, variable)
+		}
+	}
+	if override = cmp.Or(override, c.LocalNodeVariable()); override != "" {
+		c.Note("%s is set and takes precedence over the current context; unset it to use the context", override)
+	}
+	return nil
+}
+
+func contextRemove(c *Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "remove NAME", Short: "Remove a context, but keep its token file", Args: Want("NAME"), ValidArgsFunction: c.completeContexts,
+		Example: `  tradepost context remove lisbon`,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if err := contexts.Remove(c.ContextsFile(), args[0]); err != nil {
+				return err
+			}
+			return PrintDone(c, "removed context", args[0])
+		},
+	}
+}
+
+func (c *Env) completeContexts(*cobra.Command, []string, string) (names []string, _ cobra.ShellCompDirective) {
+	f, _ := contexts.Load(c.ContextsFile()) // completion reports no errors
+	for _, x := range f.Contexts {
+		names = append(names, x.Name)
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}

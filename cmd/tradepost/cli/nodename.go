@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// ResolveNode returns the number of the node that an argument refers to: a number, a Raft ID such
+// as node-3, a site name or a host name. For a number or a Raft ID it sends no request, and does
+// not check that the node exists.
+func ResolveNode(ctx context.Context, c *Env, arg string) (crm.NodeID, error) {
+	if n, err := strconv.ParseUint(strings.TrimPrefix(arg, "node-"), 10, 32); err == nil {
+		return crm.NodeID(n), nil
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return 0, err
+	}
+	nodes, err := cl.Nodes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return findNode(nodes, arg)
+}
+
+// findNode returns the only node with the name. A removed node matches only if no active one does.
+func findNode(nodes []api.NodeText, name string) (crm.NodeID, error) {
+	matches := slices.DeleteFunc(slices.Clone(nodes), func(n api.NodeText) bool { return !slices.Contains(namesOf(n), strings.ToLower(name)) })
+	if active := slices.DeleteFunc(slices.Clone(matches), isRemoved); len(active) > 0 {
+		matches = active
+	}
+	switch len(matches) {
+	case 0:
+		return 0, Usage(name, "no node has this number, site or host name; `tradepost node list` shows the nodes")
+	case 1:
+		return matches[0].Node, nil
+	}
+	var choices []string
+	for _, n := range matches {
+		choices = append(choices, fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
+	}
+	return 0, Usage(name, "the name is ambiguous; use one of these numbers: %s", strings.Join(choices, ", "))
+}
+
+func isRemoved(n api.NodeText) bool { return n.Status == "removed" }
+
+// namesOf returns a node's site and the host names in its addresses, with and without their
+// domain, in lower case.
+func namesOf(n api.NodeText) []string {
+	names := []string{strings.ToLower(n.Site)}
+	for _, addr := range []string{n.Sync, n.Raft, n.HTTP} {
+		if host, _, _ := net.SplitHostPort(strings.ToLower(addr)); host != "" && host != "localhost" && net.ParseIP(host) == nil {
+			short, _, _ := strings.Cut(host, ".")
+			names = append(names, short, host)
+		}
+	}
+	return names
+}
+
+// NodeNames completes the number and the unambiguous names of each active node.
+func NodeNames(ctx context.Context, cl *client.Client, _ []string) (words []string) {
+	nodes, _ := cl.Nodes(ctx) // completion reports no errors
+	for _, n := range slices.DeleteFunc(slices.Clone(nodes), isRemoved) {
+		words = append(words, fmt.Sprint(n.Node))
+		for _, name := range namesOf(n) {
+			if _, err := findNode(nodes, name); err == nil && !slices.Contains(words, name) {
+				words = append(words, name)
+			}
+		}
+	}
+	return words
+}

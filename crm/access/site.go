@@ -1,0 +1,85 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// siteReferences lists the entities whose field "site" keeps a site from being deleted, apart from
+// join tokens. Orders and returns are not listed: they keep the name as history.
+var siteReferences = []struct{ entity, noun, remedy string }{
+	{"node", "node", "`tradepost node remove`, or `tradepost operator raft remove-peer` for a master"},
+	{"user", "user", "`tradepost user edit EMAIL --site OTHER`"},
+	{"connector", "service account", "`tradepost user service-account remove`"},
+	{"allowance", "allocation", "`tradepost record delete allowance ID`"},
+	{"credit_limit", "credit limit", "`tradepost record delete credit_limit ID`"},
+	{"letterhead", "letterhead", "`tradepost record delete letterhead ID`"},
+}
+
+// checkSiteRemoval refuses to delete a site that is still in use. Records refer to a site by name,
+// so a later site with the same name would otherwise inherit them.
+func checkSiteRemoval(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		if now.Entity != crm.EntitySite || !now.Deleted || was == nil || was.Deleted {
+			continue
+		}
+		name := was.Value(crm.SiteName)
+		uses, err := siteUses(d.Before(), name, d.Now().Time())
+		if err != nil {
+			return err
+		}
+		if len(uses) > 0 {
+			return d.Refuse(&crm.Error{Code: crm.CodeGuard, Item: name.Str(), Message: "the site is still in use; first remove or reassign " + strings.Join(uses, ", ")})
+		}
+	}
+	return nil
+}
+
+// siteUses describes each kind of record that refers to the site, with its count and remedy.
+func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err error) {
+	add := func(n int, noun, remedy string) {
+		if n > 1 {
+			noun += "s"
+		}
+		if n > 0 {
+			uses = append(uses, fmt.Sprintf("%d %s (%s)", n, noun, remedy))
+		}
+	}
+	for _, ref := range siteReferences {
+		n, err := countHaving(v, ref.entity, "site", site, func(r *crm.Record) bool {
+			return r.Entity != crm.EntityNode || r.Value(crm.NodeStatus).Str() != "removed"
+		})
+		if err != nil {
+			return nil, err
+		}
+		add(n, ref.noun, ref.remedy)
+	}
+	n, err := countHaving(v, "join_token", "status", crm.ChoiceValue("open"), func(r *crm.Record) bool {
+		return r.Value(crm.JoinTokenSite).Equal(site) && !now.After(r.Value(crm.JoinTokenUntil).Time())
+	})
+	add(n, "open join token", "`tradepost token revoke`")
+	return uses, err
+}
+
+// countHaving counts the live records with the value that match. It returns 0 if the schema lacks
+// the field or its index, because an admin can customize built-in entities.
+func countHaving(v crm.View, entity, field string, value crm.Value, match func(*crm.Record) bool) (n int, err error) {
+	e := v.Schema().Entity(entity)
+	if e == nil || !slices.ContainsFunc(e.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{field}) }) {
+		return 0, nil
+	}
+	for r, err := range v.Having(e, e.Field(field), value) {
+		if err != nil {
+			return 0, err
+		}
+		if match(r) {
+			n++
+		}
+	}
+	return n, nil
+}

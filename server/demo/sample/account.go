@@ -1,0 +1,180 @@
+package sample
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// salespersonAccounts is the most accounts that Salesperson owns. More would make
+// the home page too long to read.
+const salespersonAccounts = 20
+
+// Each account has a block of serials for company names and one for phone
+// numbers. The first block of phone numbers belongs to the staff.
+const (
+	leadsPerAccount  = 2
+	maxContacts      = 4
+	namesPerAccount  = 1 + leadsPerAccount
+	phonesPerAccount = 1 + maxContacts + leadsPerAccount
+)
+
+// A profile is a kind of customer.
+type profile struct {
+	kind, rating string
+	orders       int  // completed orders in the history
+	contacts     int  // at most maxContacts
+	key          bool // a key account, with the gold service level
+	recent       bool // converted from a lead in the last few days
+}
+
+// profiles has an odd length so that alternating owners get every profile.
+var profiles = []profile{
+	{kind: "Customer", rating: "hot", orders: 14, contacts: 4, key: true},
+	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
+	{kind: "Prospect", rating: "warm", contacts: 1, recent: true},
+	{kind: "Customer", rating: "warm", orders: 7, contacts: 3},
+	{kind: "Customer", rating: "cold", orders: 2, contacts: 1},
+	{kind: "Customer", rating: "hot", orders: 10, contacts: 3},
+	{kind: "Customer", rating: "warm", orders: 4, contacts: 2},
+	{kind: "Prospect", rating: "cold", contacts: 2},
+	{kind: "Customer", rating: "warm", orders: 6, contacts: 3},
+	{kind: "Customer", rating: "cold", orders: 3, contacts: 2},
+	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
+}
+
+// An account generates the records of one account of a Company.
+type account struct {
+	*random
+	*branch
+	company *Company
+	numbers documentNumbers
+	turns   map[rotation]int
+	index   int // among all accounts
+
+	profile   profile
+	business  business
+	id        crm.RecordID
+	owner     User
+	created   time.Time
+	termsDays int
+	discount  int64 // percent
+	contacts  []contact
+
+	steps    [][]crm.Op    // each is applied atomically
+	messages []crm.Request // applied after steps, because each has its own author
+}
+
+// A business is the identity of an account or of a lead's company.
+type business struct {
+	name, shortName, domain, industry string
+	address                           crm.Value
+}
+
+type contact struct {
+	person
+	id    crm.RecordID
+	title string
+}
+
+func (a *account) generate() {
+	a.id, a.owner, a.profile = a.newID(), a.chooseOwner(), next(a, "profile", a.Name, profiles)
+	a.business, a.termsDays = a.newBusiness(0), pick(a.random, []int{14, 30, 30, 45})
+	a.discount = int64(a.profile.orders / 7 * 5)
+	switch {
+	case a.profile.recent:
+		a.created = a.daysAgo(next(a, "conversion", a.Name, []int{0, 4, 9}))
+	case a.profile.orders == 0:
+		a.created = a.daysAgo(a.between(100, 300))
+	default:
+		a.created = a.daysAgo(historyDays + a.between(90, 1200))
+	}
+	a.addAccount()
+	a.addContacts()
+	opportunity := a.addOpportunities()
+	a.addCases(a.addOrders())
+	a.addActivities(opportunity)
+	a.addLeads(opportunity)
+}
+
+// chooseOwner gives every other account of the first site to Salesperson.
+func (a *account) chooseOwner() User {
+	n := a.index / len(a.company.branches)
+	if a.branch == a.company.branches[0] && n%2 == 0 && n/2 < salespersonAccounts {
+		return Salesperson
+	}
+	return next(a, "owner", a.Name, a.reps)
+}
+
+func (a *account) requests() []crm.Request {
+	return append(pack("sample.account", a.steps), a.messages...)
+}
+
+// begin starts a step. The records of one step are never split across requests.
+func (a *account) begin() { a.steps = append(a.steps, nil) }
+
+// add adds a record to the current step.
+func (a *account) add(entity crm.EntityID, id crm.RecordID, created time.Time, cells ...cell) {
+	step := &a.steps[len(a.steps)-1]
+	*step = append(*step, create(entity, id, append(cells, createdAt(created))...))
+}
+
+// number returns the number field of a new document.
+func (a *account) number(entity crm.EntityID, on time.Time) cell {
+	return cell{"number", a.numbers.issue(entity, on)}
+}
+
+// newBusiness returns the company with the given slot in the account's block of
+// names.
+func (a *account) newBusiness(slot int) business {
+	name := a.company.companyName(a.index*namesPerAccount + slot)
+	i := slices.Index(industries[:], next(a, "industry "+strconv.Itoa(slot), a.owner.Email, industries[:]))
+	return business{name: strings.Replace(a.country.companyNames[i], "%", name, 1), shortName: name, domain: slug(name) + ".example",
+		industry: industries[i], address: a.randomAddress(a.country, a.City)}
+}
+
+// landline returns the number with the given slot in the account's block.
+func (a *account) landline(slot int) cell {
+	return phone("phone", a.country.phone, (a.index+1)*phonesPerAccount+slot)
+}
+
+func (a *account) paymentTerms() cell { return text("payment_terms", "Net "+strconv.Itoa(a.termsDays)) }
+
+func (a *account) addAccount() {
+	b, employees := a.business, a.between(8, 30)*(2+a.profile.orders)
+	level, tags := "", []string(nil)
+	if a.profile.key {
+		level, tags = a.goldLevel(), []string{"key account"}
+	}
+	if a.chance(30) {
+		tags = append(tags, pick(a.random, []string{"newsletter", "supply agreement", "trade show"}))
+	}
+	a.begin()
+	a.add(catalog.Account, a.id, a.created, link("owner", a.owner.ID), text("name", b.name), text("legal_name", b.name), text("account_number", "C"+strconv.Itoa(10001+a.index)),
+		choice("type", a.profile.kind), choice("industry", b.industry), choice("rating", a.profile.rating), integer("number_of_employees", employees),
+		cell{"annual_revenue", a.country.price(int64(employees) * int64(a.between(90, 220)) * 1000_00)},
+		a.landline(0), cell{"email", crm.EmailValue("info@" + b.domain)}, cell{"website", crm.URLValue("https://www." + b.domain)},
+		cell{"billing_address", b.address}, cell{"shipping_address", b.address}, cell{"tags", crm.ChoicesValue(tags...)},
+		text("territory", a.Territory), text("currency", a.country.currency), a.paymentTerms(), choice("service_level", level))
+}
+
+// addContacts adds the contacts. The first is the primary contact and uses the
+// customer portal.
+func (a *account) addContacts() {
+	first := a.between(0, 2)
+	for i, p := range a.colleagues(a.country, a.profile.contacts) {
+		job := jobs[first+i]
+		c := contact{p, a.newID(), job.title}
+		cells := []cell{link("owner", a.owner.ID), link("account", a.id), text("salutation", p.salutation(a.country)), text("first_name", p.first.native), text("last_name", p.last.native),
+			text("title", job.title), text("department", job.department), {"email", crm.EmailValue(p.email(a.business.domain))}, a.landline(1 + i), text("locale", a.country.locale)}
+		if i == 0 {
+			cells = append(cells, phone("mobile_phone", a.country.mobile, a.index), boolean("portal", true))
+		}
+		a.contacts = append(a.contacts, c)
+		a.add(catalog.Contact, c.id, a.created, cells...)
+	}
+}

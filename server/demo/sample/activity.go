@@ -1,0 +1,86 @@
+package sample
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// An activityTopic is the text of an activity.
+type activityTopic struct {
+	kind, direction, subject, body string
+	minutes                        int // 0 if it has no duration
+}
+
+var pastActivities = []activityTopic{
+	{"call", "out", "Check-in call", "Volumes are steady. Wants to hear about new packaging lines.", 15},
+	{"call", "in", "Price inquiry", "Is comparing our prices with a competitor's and would commit to a year for 5% less.", 10},
+	{"call", "in", "Question about delivery times", "Needs deliveries before noon. Confirmed this with the warehouse.", 5},
+	{"email", "out", "Sent the price list", "Sent the current price list and catalog.", 0},
+	{"email", "in", "Request for samples", "Asked for samples of work gloves in three sizes.", 0},
+	{"meeting", "", "Site visit", "Toured the warehouse. Shelving and packaging are the next topics.", 90},
+	{"meeting", "", "Account review", "Discussed volumes and service. Would prefer fewer, larger shipments.", 60},
+	{"note", "", "Purchasing process", "Large orders need approval from the managing director.", 0},
+}
+
+var plannedActivities = []activityTopic{
+	{"meeting", "", "Quarterly review", "Go through volumes, open orders and plans for next quarter.", 60},
+	{"call", "out", "Follow-up call", "Ask how the evaluation is going.", 30},
+	{"meeting", "", "Product demo", "Bring samples and the new catalog.", 90},
+	{"call", "out", "Pricing call", "Discuss volume discounts.", 30},
+	{"meeting", "", "Site visit", "Meet the warehouse manager.", 60},
+}
+
+var taskSubjects = []string{"Send updated pricing", "Call about the budget", "Prepare the supply agreement", "Send product samples", "Confirm delivery dates",
+	"Schedule a site visit", "Check stock for the next order", "Email the meeting notes", "Ask for a referral"}
+
+// Each user's tasks and appointments are this many days from today, in order.
+// Negative values are overdue.
+var (
+	taskDays        = []int{0, -2, 1, 3, 0, 2, -6, 5, 12, 4, 20, 9, 6, 15, 30, 10, -1, 18, 25, 8}
+	appointmentDays = []int{0, 1, 2, 3, 7, 4, 1, 9, 5, 14, 2, 11, 6, 21, 8, 16, 3, 12, 27, 18}
+)
+
+// addActivities adds the account's past activities, one open task and one planned
+// appointment. The last two are about the open opportunity.
+func (a *account) addActivities(opportunity crm.RecordID) {
+	a.begin()
+	age := int(a.now.Sub(a.created) / (24 * time.Hour))
+	for i := range 1 + a.profile.orders/3 {
+		at := a.daysAgo(a.between(0, min(age, 25+90*i)))
+		if at.Before(a.created) {
+			at = a.created
+		}
+		a.addActivity(pick(a.random, pastActivities), at, at, boolean("done", true))
+	}
+
+	planned := a.daysAgo(min(age, a.between(7, 14)))
+	task := activityTopic{kind: "task", subject: next(a, "task", a.owner.Email, taskSubjects)}
+	a.addActivity(task, planned, planned, boolean("done", false), link("opportunity", opportunity), date("due_date", a.scheduled(next(a, "due", a.owner.Email, taskDays))))
+	at := a.scheduled(next(a, "appointment", a.owner.Email, appointmentDays))
+	a.addActivity(next(a, "planned", a.owner.Email, plannedActivities), planned, at, boolean("done", false), link("opportunity", opportunity))
+}
+
+// scheduled returns a time during office hours in about n days. It avoids weekends
+// except today, so that something is due today on any day of the week.
+func (a *account) scheduled(n int) time.Time {
+	switch {
+	case n < 0:
+		return a.daysAgo(-n)
+	case n == 0:
+		return a.officeTime(0)
+	}
+	return a.daysAhead(n)
+}
+
+func (a *account) addActivity(t activityTopic, created, at time.Time, cells ...cell) {
+	if t.minutes > 0 {
+		cells = append(cells, integer("duration_minutes", t.minutes))
+	}
+	if t.kind == "meeting" {
+		cells = append(cells, instant("ends_at", at.Add(time.Duration(t.minutes)*time.Minute)), text("location", a.business.address.Address().Street))
+	}
+	a.add(catalog.Activity, a.newID(), created, append(cells, link("owner", a.owner.ID), choice("kind", t.kind), choice("direction", t.direction), text("subject", t.subject),
+		text("body", t.body), instant("at", at), link("account", a.id), link("contact", pick(a.random, a.contacts).id))...)
+}

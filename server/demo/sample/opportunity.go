@@ -1,0 +1,91 @@
+package sample
+
+import (
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// A stageScenario is an open opportunity. Later stages close sooner.
+type stageScenario struct {
+	stage, nextStep  string
+	minDays, maxDays int  // until the close date; negative if it has passed
+	quoted           bool // it has a quote
+}
+
+var stageScenarios = []stageScenario{
+	{"Negotiation/Review", "Agree on payment terms", 2, 10, true},
+	{"Prospecting", "Book a first meeting", 90, 150, false},
+	{"Proposal/Price Quote", "Follow up on the quote", 10, 25, true},
+	{"Qualification", "Confirm the budget", 70, 120, false},
+	{"Needs Analysis", "Visit the site", 50, 90, false},
+	{"Value Proposition", "Send samples", 35, 70, false},
+	{"Id. Decision Makers", "Meet the head of purchasing", 30, 55, false},
+	{"Perception Analysis", "Collect feedback on the trial", 20, 40, false},
+	{"Proposal/Price Quote", "Ask for a decision date", -9, -3, true},
+	{"Prospecting", "Send the catalog", 100, 180, false},
+	{"Qualification", "Ask for annual volumes", 60, 110, false},
+	{"Needs Analysis", "Review current suppliers", 45, 80, false},
+	{"Prospecting", "Call the office manager", 80, 160, false},
+}
+
+var (
+	openQuoteStatuses = []string{"negotiation", "delivered", "draft", "confirmed", "on_hold"}
+	competitors       = []string{"Ostrelle Wholesale", "Quillon Supply", "Yarrowby Trading"}
+	lostReasons       = []string{"Price", "Delivery time", "Chose a competitor", "No budget"}
+)
+
+// addOpportunities adds the account's open opportunity, whose ID it returns, and
+// sometimes a lost one. Won opportunities are added with their orders.
+func (a *account) addOpportunities() crm.RecordID {
+	s := next(a, "stage", a.owner.Email, stageScenarios)
+	created, closes := a.daysAgo(a.between(25, 70)), a.daysAhead(a.between(s.minDays, s.maxDays))
+	if a.profile.recent {
+		created = a.created
+	}
+	a.begin()
+	lines := a.newLines(2)
+	open := a.addOpportunity(lines, s.stage, created, closes, text("next_step", s.nextStep))
+	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", open), link("contact", a.contacts[0].id), choice("role", "decision_maker"), boolean("primary", true))
+	if s.quoted {
+		a.addQuote(lines, open, next(a, "quote", a.Name, openQuoteStatuses), a.after(created, 14, 20), closes.AddDate(0, 0, 14))
+		a.add(catalog.Competitor, a.newID(), created, link("opportunity", open), text("name", pick(a.random, competitors)),
+			text("strengths", "Lower list prices"), text("weaknesses", "No local warehouse"))
+	}
+	if a.profile.orders > 0 && next(a, "lost", a.owner.Email, []bool{true, false}) {
+		closed, lines := a.daysAgo(a.between(10, historyDays-40)), a.newLines(2)
+		lost := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text("lost_reason", pick(a.random, lostReasons)))
+		if status := next(a, "lost quote", a.Name, []string{"closed_lost", "closed_dead", ""}); status != "" {
+			a.addQuote(lines, lost, status, closed.AddDate(0, 0, -21), closed.AddDate(0, 0, 9))
+		}
+	}
+	return open
+}
+
+// addOpportunity adds an opportunity. The cluster derives its amount from the
+// lines and its probability from the stage.
+func (a *account) addOpportunity(lines []line, stage string, created, closes time.Time, cells ...cell) crm.RecordID {
+	id, kind := a.newID(), "Existing Business"
+	if a.profile.orders == 0 {
+		kind = "New Business"
+	}
+	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
+	a.add(catalog.Opportunity, id, created, append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic), link("account", a.id), link("contact", a.contacts[0].id),
+		choice("stage", stage), date("engage_date", created), date("close_date", closes), choice("type", kind), a.leadSource(), text("pipeline", catalog.SalesPipeline))...)
+	for i, l := range lines {
+		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
+	}
+	return id
+}
+
+func (a *account) addQuote(lines []line, opportunity crm.RecordID, status string, on, validUntil time.Time) crm.RecordID {
+	id := a.newID()
+	a.add(catalog.Quote, id, on, append(a.documentCells(), a.number(catalog.Quote, on), choice("status", status), date("quote_date", on), date("valid_until", validUntil),
+		link("opportunity", opportunity))...)
+	for i, l := range lines {
+		a.add(catalog.QuoteLine, a.newID(), on, append(l.cells(i), a.taxRate(), link("quote", id))...)
+	}
+	return id
+}

@@ -1,0 +1,236 @@
+package sample
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+)
+
+// A line is a line of an opportunity, quote, order or invoice.
+type line struct {
+	product         *product
+	quantity        int
+	price, discount crm.Value
+	orderLine       crm.RecordID
+	invoiceLine     crm.RecordID
+}
+
+// newLines returns one to three lines for distinct products. Each is worth about
+// scale times 1000 to 5000 euros.
+func (a *account) newLines(scale int) []line {
+	products, lines := a.company.products, []line(nil)
+	for range a.between(1, 3) {
+		p := &products[min(a.rand.IntN(len(products)), a.rand.IntN(len(products)))]
+		if slices.ContainsFunc(lines, func(l line) bool { return l.product == p }) {
+			continue
+		}
+		l := line{product: p, quantity: max(2, scale*a.between(1000, 5000)*100/int(p.cents)), price: a.country.price(p.cents)}
+		if l.quantity > 20 {
+			l.quantity -= l.quantity % 10
+		}
+		if a.discount > 0 {
+			l.discount = crm.DecimalValue(a.discount, 2, "")
+		}
+		lines = append(lines, l)
+	}
+	return lines
+}
+
+// cells returns the fields of the line at index i that all documents share.
+func (l line) cells(i int) []cell {
+	return []cell{link("product", l.product.id), integer("line_number", i+1), text("description", l.product.name), quantity(l.quantity), {"unit_price", l.price}, {"discount", l.discount}}
+}
+
+func (a *account) taxRate() cell { return cell{"tax_rate", a.country.taxRate()} }
+
+// documentCells returns the fields that quotes, orders and invoices share.
+func (a *account) documentCells() []cell {
+	return []cell{link("owner", a.owner.ID), link("account", a.id), link("contact", a.contacts[0].id), text("currency", a.country.currency), a.paymentTerms(),
+		{"billing_address", a.business.address}, {"shipping_address", a.business.address}}
+}
+
+// total returns the total that the cluster derives for the lines, in minor units.
+func (a *account) total(lines []line) int64 {
+	doc := derive.Document{Currency: a.country.currency}
+	for _, l := range lines {
+		doc.Lines = append(doc.Lines, derive.Line{Quantity: quantity(l.quantity).value, Price: l.price, Discount: l.discount, TaxRate: a.country.taxRate()})
+	}
+	t, err := doc.Totals()
+	if err != nil {
+		panic(err) // the amounts are small and in one currency
+	}
+	return t.Total.Int()
+}
+
+// An orderScenario describes how far an order has progressed.
+type orderScenario struct {
+	status   string
+	age      int    // days since the order date
+	won      bool   // it comes from a won opportunity and an accepted quote
+	partial  bool   // half of the first line has shipped
+	paid     int    // percentage of the invoice that is paid; -1 if it is paid around its due date
+	returned string // status of a return, if there is one
+}
+
+// currentOrders are orders that need attention or are in progress. An invoice for
+// an order that is 70 days old is overdue under all payment terms.
+var currentOrders = []orderScenario{
+	{status: "confirmed", won: true},
+	{status: "invoiced", age: 70},
+	{status: "shipped", age: 1},
+	{status: "delivered", age: 9, returned: "announced"},
+	{status: "invoiced", age: 24, paid: -1, returned: "received"},
+	{status: "confirmed", age: 18, partial: true},
+	{status: "open", age: 1, won: true},
+	{status: "invoiced", age: 85, paid: 50},
+	{status: "draft"},
+	{status: "on_hold", age: 6},
+	{status: "cancelled", age: 33},
+	{status: "invoiced", age: 12},
+	{status: "shipped", age: 4, won: true},
+	{status: "confirmed", age: 3},
+	{status: "invoiced", age: 15, paid: 100},
+}
+
+var carriers = []string{"Larkspur Parcel", "Larkspur Parcel", "Larkspur Parcel", "Blue Crane Express", "Blue Crane Express", "Tidewell Freight"}
+
+// An order is an order that has been generated.
+type order struct {
+	id                          crm.RecordID
+	lines                       []line
+	ordered, shipped, delivered time.Time // zero if not yet
+}
+
+// addOrders adds the account's completed orders, spread evenly over the history,
+// and for larger customers a current one. It returns the completed orders, oldest
+// first.
+func (a *account) addOrders() []order {
+	const minAge = 20
+	var completed []order
+	for i := a.profile.orders - 1; i >= 0; i-- {
+		interval := (historyDays - minAge) / a.profile.orders
+		s := orderScenario{status: "invoiced", age: minAge + i*interval + a.rand.IntN(interval), paid: -1, won: a.chance(15)}
+		if s.age > 40 && a.chance(4) {
+			s.returned = "received"
+		}
+		completed = append(completed, a.addOrder(s))
+	}
+	if a.profile.orders >= 5 {
+		a.addOrder(next(a, "order", a.Name, currentOrders))
+	}
+	return completed
+}
+
+func (a *account) addOrder(s orderScenario) order {
+	a.begin()
+	o := order{id: a.newID(), ordered: a.daysAgo(s.age)}
+	var opportunity, quote crm.RecordID
+	if s.won {
+		o.lines = a.newLines(2)
+		opportunity = a.addOpportunity(o.lines, "Closed Won", o.ordered.AddDate(0, 0, -a.between(30, 75)), o.ordered)
+		quote = a.addQuote(o.lines, opportunity, "closed_accepted", o.ordered.AddDate(0, 0, -14), o.ordered.AddDate(0, 0, 16))
+	} else {
+		o.lines = a.newLines(1)
+	}
+	switch s.status {
+	case "shipped":
+		o.shipped = a.after(o.ordered, 2, 3)
+	case "delivered", "invoiced":
+		o.shipped = a.after(o.ordered, 1, 3)
+		o.delivered = a.after(o.shipped, 1, 3)
+	}
+	reference := text("purchase_order", a.digits("PO-#####"))
+	a.add(catalog.Order, o.id, o.ordered, append(a.documentCells(), a.number(catalog.Order, o.ordered), choice("status", s.status), date("order_date", o.ordered),
+		date("required_date", o.ordered.AddDate(0, 0, 14)), date("shipped_date", o.shipped), text("ship_name", a.business.name), text("region", a.City), text("site", a.Name),
+		reference, link("opportunity", opportunity), link("quote", quote))...)
+	for i := range o.lines {
+		l := &o.lines[i]
+		l.orderLine, l.invoiceLine = a.newID(), a.newID()
+		a.add(catalog.OrderLine, l.orderLine, o.ordered, append(l.cells(i), a.taxRate(), link("order", o.id))...)
+	}
+	if s.partial {
+		half, shipped := o.lines[0], a.after(o.ordered, 2, 4)
+		half.quantity /= 2
+		a.addShipment(o.id, []line{half}, shipped, a.after(shipped, 1, 3))
+	}
+	if !o.shipped.IsZero() {
+		a.addShipment(o.id, o.lines, o.shipped, o.delivered)
+	}
+	var creditNote crm.RecordID
+	if s.status == "invoiced" {
+		creditNote = a.addInvoice(o, s, reference)
+	}
+	if s.returned != "" {
+		a.addReturn(o, s.returned, creditNote)
+	}
+	return o
+}
+
+// addShipment adds a shipment, which is in transit if delivered is zero.
+func (a *account) addShipment(order crm.RecordID, lines []line, shipped, delivered time.Time) {
+	id, status, packages := a.newID(), "delivered", a.between(2, 8)*len(lines)
+	if delivered.IsZero() {
+		status = "in_transit"
+	}
+	a.add(catalog.Shipment, id, shipped, link("owner", a.owner.ID), link("order", order), choice("status", status), text("carrier", pick(a.random, carriers)),
+		text("tracking_number", a.digits("TP##########")), date("shipped_date", shipped), date("delivered_date", delivered), text("ship_name", a.business.name),
+		cell{"shipping_address", a.business.address}, integer("packages", packages), cell{"weight", crm.DecimalValue(int64(packages*a.between(80, 250)), 1, "")})
+	for i, l := range lines {
+		a.add(catalog.ShipmentLine, a.newID(), shipped, link("shipment", id), link("order_line", l.orderLine), link("product", l.product.id),
+			integer("line_number", i+1), quantity(l.quantity), text("description", l.product.name))
+	}
+}
+
+// addInvoice invoices the whole order on delivery and adds the payment, if any.
+// If goods were returned, it adds a credit note and returns its ID.
+func (a *account) addInvoice(o order, s orderScenario, reference cell) (creditNote crm.RecordID) {
+	id, on := a.newID(), o.delivered
+	number, due := a.number(catalog.Invoice, on), on.AddDate(0, 0, a.termsDays)
+	a.add(catalog.Invoice, id, on, append(a.documentCells(), number, link("order", o.id), choice("status", "issued"), date("invoice_date", on), date("due_date", due), reference)...)
+	for i, l := range o.lines {
+		a.add(catalog.InvoiceLine, l.invoiceLine, on, append(l.cells(i), a.taxRate(), link("invoice", id), link("order_line", l.orderLine))...)
+	}
+	amount := a.total(o.lines)
+	if s.returned == "received" {
+		creditNote = a.addCreditNote(id, o)
+		amount -= a.total([]line{o.returnedLine()})
+	}
+	paidOn := weekday(due.AddDate(0, 0, a.between(-5, 8)))
+	if s.paid >= 0 {
+		amount, paidOn = amount*int64(s.paid)/100, a.past(paidOn)
+	}
+	if amount > 0 && !paidOn.After(a.now) {
+		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.number(catalog.Payment, paidOn), link("invoice", id), date("payment_date", paidOn),
+			cell{"amount", money(amount, a.country)}, choice("method", pick(a.random, []string{"transfer", "transfer", "transfer", "direct_debit", "card"})), text("reference", number.value.Str()))
+	}
+	return creditNote
+}
+
+// returnedLine returns the part of the order that the customer sends back.
+func (o order) returnedLine() line {
+	l := o.lines[0]
+	l.quantity = max(1, l.quantity/5)
+	return l
+}
+
+func (a *account) addCreditNote(invoice crm.RecordID, o order) crm.RecordID {
+	id, on, l := a.newID(), a.after(o.delivered, 6, 7), o.returnedLine()
+	a.add(catalog.CreditNote, id, on, link("owner", a.owner.ID), a.number(catalog.CreditNote, on), link("invoice", invoice), choice("status", "issued"),
+		choice("reason", "Return"), date("credit_date", on), text("currency", a.country.currency))
+	a.add(catalog.CreditNoteLine, a.newID(), on, append(l.cells(0), a.taxRate(), link("credit_note", id), link("invoice_line", l.invoiceLine))...)
+	return id
+}
+
+func (a *account) addReturn(o order, status string, creditNote crm.RecordID) {
+	id, on, l := a.newID(), a.after(o.delivered, 1, 4), o.returnedLine()
+	reason, condition := pick(a.random, []string{"damaged", "wrong_goods", "not_wanted"}), "good"
+	if reason == "damaged" {
+		condition = reason
+	}
+	a.add(catalog.ReturnOrder, id, on, link("owner", a.agent.ID), a.number(catalog.ReturnOrder, on), link("order", o.id), choice("status", status), choice("reason", reason),
+		date("return_date", on), link("credit_note", creditNote), text("site", a.Name))
+	a.add(catalog.ReturnOrderLine, a.newID(), on, link("return_order", id), link("product", l.product.id), quantity(l.quantity), choice("condition", condition), text("description", l.product.name))
+}

@@ -1,0 +1,68 @@
+package sample
+
+import (
+	"strconv"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// A product is an entry of the price list with its record ID.
+type product struct {
+	listEntry
+	id     crm.RecordID
+	code   string
+	family *family
+}
+
+// A family is a group of products that are sold in the same unit.
+type family struct {
+	name, code, unit, pack string
+	entries                []listEntry
+}
+
+type listEntry struct {
+	name  string
+	cents int64 // list price in euro cents
+}
+
+// priceList is what the company sells, the best-selling families first.
+var priceList = []family{
+	{"Office supplies", "OF", "box", "1 box", []listEntry{{"Copy paper A4", 2490}, {"Ballpoint pens", 1290}, {"Ring binders", 1850}, {"Envelopes C5", 1640},
+		{"Staplers", 940}, {"Whiteboard markers", 1120}, {"Notebooks ruled", 2180}, {"Toner black", 7990}}},
+	{"Packaging", "PK", "pallet", "500 pieces", []listEntry{{"Cardboard boxes M", 18900}, {"Cardboard boxes L", 24900}, {"Stretch film", 9900}, {"Packing tape", 3490},
+		{"Bubble wrap", 4290}, {"Pallet labels", 2590}, {"Shipping tubes", 6790}}},
+	{"Cleaning", "CL", "case", "12 bottles", []listEntry{{"Floor cleaner", 3890}, {"Hand soap", 2690}, {"Paper towels", 4490}, {"Glass cleaner", 2890},
+		{"Bin liners", 1990}, {"Mop set", 5490}}},
+	{"Tools", "TL", "piece", "1 piece", []listEntry{{"Cordless drill", 12900}, {"Screwdriver set", 3450}, {"Tape measure 8 m", 1290}, {"Socket set", 8900},
+		{"Work lamp", 5990}, {"Spirit level", 2790}, {"Angle grinder", 9490}}},
+	{"Safety", "SF", "pair", "1 pair", []listEntry{{"Work gloves", 790}, {"Safety shoes", 6990}, {"Ear defenders", 1890}, {"Hard hat", 1590}, {"High-visibility vest", 690},
+		{"First-aid kit", 3990}}},
+	{"Furniture", "FU", "piece", "1 piece", []listEntry{{"Desk 160 cm", 28900}, {"Office chair", 19900}, {"Steel shelf", 11900}, {"Filing cabinet", 23900},
+		{"Meeting table", 64900}, {"Locker", 15900}}},
+}
+
+// newProducts gives each entry of the price list an ID and a code.
+func newProducts(r *random) []product {
+	var out []product
+	for i := range priceList {
+		f := &priceList[i]
+		for n, entry := range f.entries {
+			out = append(out, product{listEntry: entry, id: r.newID(), code: f.code + "-" + strconv.Itoa(101+n), family: f})
+		}
+	}
+	return out
+}
+
+// productOps creates the products, each with minStock to 900 units in stock.
+func productOps(r *random, products []product, minStock int) []crm.Op {
+	var ops []crm.Op
+	for _, p := range products {
+		ops = append(ops, create(catalog.Product, p.id,
+			text("code", p.code), text("name", p.name), choice("family", p.family.name),
+			cell{"unit_price", crm.DecimalValue(p.cents, 2, baseCurrency)}, text("unit", p.family.unit), text("quantity_per_unit", p.family.pack),
+			boolean("active", true), integer("units_in_stock", r.between(minStock, 900)),
+			cell{"cost", crm.DecimalValue(p.cents*int64(r.between(52, 71))/100, 2, baseCurrency)}))
+	}
+	return ops
+}

@@ -1,0 +1,92 @@
+package httpapi
+
+import (
+	"crypto/subtle"
+	"net/http"
+	"net/netip"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// DemoSignInPath is the path of a demo sign-in link. The query parameter "key" holds the secret.
+const DemoSignInPath = "/demo/signin"
+
+// Demo configures the routes that exist only in `tradepost dev`: sign-in links, and the web app's
+// WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
+type Demo struct {
+	Users     map[string]crm.RecordID // by the secret of the user's sign-in link
+	Online    func() bool             // reports whether this branch's WAN is up; nil at a master
+	SetOnline func(online bool) error // restores or cuts this branch's WAN; nil at a master
+}
+
+// demoWAN is the state of the WAN switch.
+type demoWAN struct {
+	Online *bool `json:"online"`
+}
+
+func (s *Server) demoRoutes() []route {
+	d := s.cfg.Demo
+	if d == nil {
+		return nil
+	}
+	routes := []route{webPage("GET "+DemoSignInPath, app.AuditSignIn, s.signInDemo)}
+	if d.SetOnline != nil {
+		routes = append(routes,
+			op("GET /demo/wan", "", staff, app.AuditDenials, handle(d.showWAN), "", whileLocked),
+			op("PUT /demo/wan", "", staff, app.AuditAction, do(d.setWAN), "", whileLocked))
+	}
+	for i, r := range routes {
+		routes[i].serve = func(x *exchange) error {
+			if err := requireLoopback(x.r); err != nil {
+				return err
+			}
+			if r.allow != anyone && !x.demo {
+				return &crm.Error{Code: crm.CodeForbidden, Item: r.path, Message: "this requires a demo session; open a sign-in link that tradepost dev printed"}
+			}
+			return r.serve(x)
+		}
+	}
+	return routes
+}
+
+// requireLoopback refuses requests from other machines, including those that a proxy forwards. It
+// also checks the Host header, which defeats DNS rebinding.
+func requireLoopback(r *http.Request) error {
+	peer, err := netip.ParseAddr(addressOf(r))
+	if err != nil || !peer.IsLoopback() || !local(r) || r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("Forwarded") != "" {
+		return &crm.Error{Code: crm.CodeForbidden, Item: r.URL.Path, Message: "the demo accepts this request only from the machine it runs on; open the link there, exactly as printed"}
+	}
+	return nil
+}
+
+// signInDemo signs in the user that the link belongs to, and redirects to the home page.
+func (s *Server) signInDemo(x *exchange, r *http.Request) error {
+	key := []byte(r.URL.Query().Get("key"))
+	for secret, user := range s.cfg.Demo.Users {
+		if subtle.ConstantTimeCompare(key, []byte(secret)) != 1 {
+			continue
+		}
+		who, err := s.cfg.Accounts.Gate.SignInDemo(x.ctx(), visitorOf(r), user)
+		if err := s.entered(x, who, err); err != nil {
+			return err
+		}
+		return toApp(x, r)
+	}
+	return &crm.Error{Code: crm.CodeUnauthorized, Item: "key", Message: "this sign-in link is not valid; the links change each time the demo starts, so use one that the running demo printed"}
+}
+
+// isDemoSession reports whether a session with the given sign-in method came from a link of this demo.
+func (s *Server) isDemoSession(way string) bool { return s.cfg.Demo != nil && way == identity.WayDemo }
+
+func (d *Demo) showWAN(*exchange, app.None) (demoWAN, error) {
+	return demoWAN{Online: new(d.Online())}, nil
+}
+
+func (d *Demo) setWAN(_ *exchange, in demoWAN) error {
+	if in.Online == nil {
+		return app.Invalid("online", "must be true or false")
+	}
+	return d.SetOnline(*in.Online)
+}
